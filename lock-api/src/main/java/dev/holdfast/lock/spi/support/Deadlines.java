@@ -4,8 +4,17 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import java.time.Duration;
 
-/** Compares {@link TimeSource#nanoTime()} values without overflow, and rounds durations up to a server's unit. */
+/**
+ * Compares {@link TimeSource#nanoTime()} values without overflow, rounds durations up to a server's unit, and limits the
+ * requests of a queued wait.
+ */
 public final class Deadlines {
+    /**
+     * How long a request may outlast the queued wait that sent it, in nanoseconds. Rule P1 allows a backend 200 ms, and
+     * rule W2 allows the whole call 250 ms, which includes leaving the queue.
+     */
+    public static final long QUEUE_GRACE_NANOS = Duration.ofMillis(150).toNanos();
+
     private Deadlines() {}
 
     /** Returns the earlier of two instants. */
@@ -31,6 +40,19 @@ public final class Deadlines {
     /** Returns the duration in seconds, rounded up. A lease must never be rounded down. */
     public static long ceilSeconds(Duration duration) {
         return duration.plusNanos(999_999_999).toSeconds();
+    }
+
+    /**
+     * Returns the deadline of a request that a queued wait sends now: after its timeout, but no later than {@link
+     * #QUEUE_GRACE_NANOS} after the end of the wait. All requests of a wait share that grace.
+     *
+     * @param waitDeadline the end of the caller's wait
+     * @param timeoutNanos the operation timeout, plus the time for which the request blocks at the server
+     */
+    public static long forQueueRequest(TimeSource time, long waitDeadline, long timeoutNanos) {
+        long now = time.nanoTime();
+        // Adding the grace last cannot overflow, even if the wait has no limit.
+        return now + Math.min(timeoutNanos - QUEUE_GRACE_NANOS, waitDeadline - now) + QUEUE_GRACE_NANOS;
     }
 
     /**

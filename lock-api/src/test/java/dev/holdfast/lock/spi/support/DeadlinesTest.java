@@ -41,6 +41,21 @@ class DeadlinesTest {
     }
 
     @Test
+    void queueRequestEndsAfterItsTimeoutOrShortlyAfterTheWait() {
+        assertThat(queueRequestMillis(10_000, 2_000)).as("long wait").isEqualTo(2_000);
+        assertThat(queueRequestMillis(500, 2_000)).as("short wait").isEqualTo(650);
+        assertThat(queueRequestMillis(0, 100)).as("timeout below the grace").isEqualTo(100);
+        assertThat(queueRequestMillis(-100, 2_000)).as("grace partly used").isEqualTo(50);
+        assertThat(Deadlines.forQueueRequest(time, Long.MAX_VALUE, 7))
+                .as("unlimited wait")
+                .isEqualTo(7);
+    }
+
+    private long queueRequestMillis(long waitMillis, long timeoutMillis) {
+        return Deadlines.forQueueRequest(time, waitMillis * 1_000_000, timeoutMillis * 1_000_000) / 1_000_000;
+    }
+
+    @Test
     void waitEndsAsBusyOnlyAtItsDeadlineAfterARecentResponse() {
         assertThat(endsAsBusy(Kind.UNCLEAR, 0, -99)).isTrue();
         assertThat(endsAsBusy(Kind.UNAVAILABLE, 0, -99)).isTrue();
