@@ -18,10 +18,11 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(20)
 class BatcherTest {
     private final VirtualTime time = new VirtualTime();
+    private final FailingTime failing = new FailingTime(time);
     private final List<String> sent = new CopyOnWriteArrayList<>();
 
     /** Responds after 10 ms, except to "hang"; rejects "bad"; throws on "bug". */
-    private final Batcher<String, String> batcher = new Batcher<>(time, 1, 3, (batch, mayBlock) -> {
+    private final Batcher<String, String> batcher = new Batcher<>(failing, 1, 3, (batch, mayBlock) -> {
         sent.add(time.nanoTime() / 1_000_000 + " ms "
                 + batch.stream().map(Batcher.Call::request).toList() + (mayBlock ? " direct" : ""));
         for (Batcher.Call<String, String> call : batch) {
@@ -36,11 +37,19 @@ class BatcherTest {
 
     private final Map<String, String> outcomes = new ConcurrentHashMap<>();
 
-    /** Starts a caller and lets 1 ms pass. */
+    private interface Caller {
+        String call() throws BackendException, InterruptedException;
+    }
+
     private Thread call(String request, long timeoutMillis) throws InterruptedException {
+        return start(request, () -> batcher.call("Test", request, time.nanoTime() + timeoutMillis * 1_000_000));
+    }
+
+    /** Starts a caller and lets 1 ms pass. */
+    private Thread start(String request, Caller caller) throws InterruptedException {
         Thread thread = time.start(() -> {
             try {
-                outcomes.put(request, batcher.call("Test", request, time.nanoTime() + timeoutMillis * 1_000_000));
+                outcomes.put(request, caller.call());
             } catch (BackendException e) {
                 outcomes.put(request, e.kind().name());
             } catch (InterruptedException e) {
@@ -125,5 +134,75 @@ class BatcherTest {
         run(() -> List.of(call("bug", 99), call("a", 99)));
         assertThat(sent).containsExactly("0 ms [bug] direct", "1 ms [a] direct");
         assertThat(outcomes).isEqualTo(Map.of("bug", "UNCLEAR", "a", "ok"));
+    }
+
+    @Test
+    void aRefusedTimerStrandsNoSubmittedCall() throws Exception {
+        run(() -> {
+            failing.refusesTimers = true;
+            submit("hang", "a");
+            failing.refusesTimers = false;
+            return submit("b");
+        });
+        assertThat(sent).containsExactly("0 ms [hang]", "0 ms [a]", "50 ms [b]");
+    }
+
+    @Test
+    void aResponseThatIsNeverCompletedDoesNotKeepItsSlotForever() throws Exception {
+        run(() -> {
+            call("hang", 99);
+            time.sleep(Duration.ofSeconds(11));
+            return call("a", 99);
+        });
+        assertThat(sent).containsExactly("0 ms [hang] direct", "11001 ms [a] direct");
+    }
+
+    @Test
+    void aCallerWithdrawsUntilTheSenderClaimsAndExactlyOneSideTakesTheResult() throws Exception {
+        // The sender claims each request after 10 ms, and responds after 20 ms.
+        Batcher<String, String> slow = new Batcher<>(
+                time,
+                9,
+                1,
+                (batch, mayBlock) -> time.execute(() -> {
+                    Batcher.Call<String, String> call = batch.get(0);
+                    long start = time.nanoTime();
+                    time.schedule(
+                            () -> sent.add(call.request() + (call.claim() ? " claimed" : " skipped")),
+                            start + 10_000_000);
+                    time.schedule(
+                            () -> sent.add(call.request() + (call.response().complete("ok") ? " taken" : " left")),
+                            start + 20_000_000);
+                }));
+        run(() -> {
+            callOrWithdraw(slow, "early", 5);
+            callOrWithdraw(slow, "late", 15);
+            callOrWithdraw(slow, "patient", 99);
+            time.interrupt(callOrWithdraw(slow, "leaves", 99));
+            return true;
+        });
+        assertThat(sent)
+                .containsExactly(
+                        "early skipped",
+                        "late claimed",
+                        "patient claimed",
+                        "leaves skipped",
+                        "early left",
+                        "late left",
+                        "patient taken",
+                        "leaves left");
+        assertThat(outcomes)
+                .isEqualTo(Map.of("early", "UNAVAILABLE", "late", "UNCLEAR", "patient", "ok", "leaves", "interrupted"));
+    }
+
+    private Thread callOrWithdraw(Batcher<String, String> target, String request, long timeoutMillis)
+            throws InterruptedException {
+        return start(
+                request,
+                () -> target.callOrWithdraw(
+                        request,
+                        time.nanoTime() + timeoutMillis * 1_000_000,
+                        () -> new BackendException(Kind.UNAVAILABLE, "not sent", null),
+                        () -> new BackendException(Kind.UNCLEAR, "no response", null)));
     }
 }
