@@ -1,5 +1,6 @@
 package dev.holdfast.lock.tck;
 
+import dev.holdfast.lock.tck.internal.checks.ClientFaultChecks;
 import dev.holdfast.lock.tck.internal.checks.CrossProcessChecks;
 import dev.holdfast.lock.tck.internal.checks.DiscoveryChecks;
 import dev.holdfast.lock.tck.internal.checks.ErrorsChecks;
@@ -7,17 +8,30 @@ import dev.holdfast.lock.tck.internal.checks.ExclusionChecks;
 import dev.holdfast.lock.tck.internal.checks.FencingChecks;
 import dev.holdfast.lock.tck.internal.checks.GrayFailureChecks;
 import dev.holdfast.lock.tck.internal.checks.GuaranteesChecks;
+import dev.holdfast.lock.tck.internal.checks.HandoffChecks;
+import dev.holdfast.lock.tck.internal.checks.InspectionChecks;
 import dev.holdfast.lock.tck.internal.checks.InterleavingChecks;
+import dev.holdfast.lock.tck.internal.checks.InterruptChecks;
 import dev.holdfast.lock.tck.internal.checks.LeaseChecks;
+import dev.holdfast.lock.tck.internal.checks.LeaseTimingChecks;
+import dev.holdfast.lock.tck.internal.checks.LeaseValidityChecks;
 import dev.holdfast.lock.tck.internal.checks.LifecycleChecks;
+import dev.holdfast.lock.tck.internal.checks.ListenerChecks;
 import dev.holdfast.lock.tck.internal.checks.LossChecks;
+import dev.holdfast.lock.tck.internal.checks.MinimumHoldChecks;
 import dev.holdfast.lock.tck.internal.checks.NamesChecks;
 import dev.holdfast.lock.tck.internal.checks.NemesisChecks;
 import dev.holdfast.lock.tck.internal.checks.NodeLossChecks;
 import dev.holdfast.lock.tck.internal.checks.ReentrancyChecks;
 import dev.holdfast.lock.tck.internal.checks.ReleaseChecks;
 import dev.holdfast.lock.tck.internal.checks.RenewalChecks;
+import dev.holdfast.lock.tck.internal.checks.ResourceChecks;
+import dev.holdfast.lock.tck.internal.checks.RevocationChecks;
+import dev.holdfast.lock.tck.internal.checks.UnevenNetworkChecks;
+import dev.holdfast.lock.tck.internal.checks.UnknownOutcomeChecks;
+import dev.holdfast.lock.tck.internal.checks.WaitLimitChecks;
 import dev.holdfast.lock.tck.internal.checks.WaitingChecks;
+import dev.holdfast.lock.tck.internal.checks.WallClockChecks;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
@@ -79,79 +93,79 @@ public abstract class LockProviderTck {
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Discovery extends DiscoveryChecks {}
+    final class Discovery implements DiscoveryChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Exclusion extends ExclusionChecks {}
+    final class Exclusion implements ExclusionChecks, HandoffChecks, InspectionChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Waiting extends WaitingChecks {}
+    final class Waiting implements WaitingChecks, InterruptChecks, WaitLimitChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Lease extends LeaseChecks {}
+    final class Lease implements LeaseChecks, LeaseValidityChecks, MinimumHoldChecks, LeaseTimingChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Renewal extends RenewalChecks {}
+    final class Renewal implements RenewalChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Release extends ReleaseChecks {}
+    final class Release implements ReleaseChecks, RevocationChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Reentrancy extends ReentrancyChecks {}
+    final class Reentrancy implements ReentrancyChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Fencing extends FencingChecks {}
+    final class Fencing implements FencingChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Loss extends LossChecks {}
+    final class Loss implements LossChecks, ListenerChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Names extends NamesChecks {}
+    final class Names implements NamesChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Errors extends ErrorsChecks {}
+    final class Errors implements ErrorsChecks, UnknownOutcomeChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Lifecycle extends LifecycleChecks {}
-
-    @Nested
-    @Execution(ExecutionMode.CONCURRENT)
-    @Timeout(600)
-    final class Interleaving extends InterleavingChecks {}
+    final class Lifecycle implements LifecycleChecks, ResourceChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
     @Timeout(600)
-    final class Guarantees extends GuaranteesChecks {}
+    final class Interleaving implements InterleavingChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
     @Timeout(600)
-    final class NodeLoss extends NodeLossChecks {}
+    final class Guarantees implements GuaranteesChecks, ClientFaultChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
     @Timeout(600)
-    final class GrayFailure extends GrayFailureChecks {}
+    final class NodeLoss implements NodeLossChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class CrossProcess extends CrossProcessChecks {}
+    @Timeout(600)
+    final class GrayFailure implements GrayFailureChecks, UnevenNetworkChecks {}
+
+    @Nested
+    @Execution(ExecutionMode.CONCURRENT)
+    final class CrossProcess implements CrossProcessChecks, WallClockChecks {}
 
     /** These checks stop after their configured duration. */
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
     @Timeout(value = 1, unit = TimeUnit.DAYS)
-    final class Nemesis extends NemesisChecks {}
+    final class Nemesis implements NemesisChecks {}
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Rules;
 import java.io.IOException;
-import java.lang.reflect.Modifier;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
@@ -27,11 +26,10 @@ class RuleCoverageTest {
     }
 
     @Test
-    void checksAreNamedAfterTheirRuleAndFinal() {
+    void checksAreNamedAfterTheirRule() {
         assertThat(Check.all()).hasSizeGreaterThan(100).allSatisfy(c -> {
             assertThat(c.name()).matches("required_[A-Z][0-9]+_[a-z][A-Za-z0-9]+");
             assertThat(c.rules()).contains(c.name().split("_", -1)[1]);
-            assertThat(Modifier.isFinal(c.method().getModifiers())).as(c.name()).isTrue();
         });
         assertThat(Check.all().stream().map(Check::name)).doesNotHaveDuplicates();
     }

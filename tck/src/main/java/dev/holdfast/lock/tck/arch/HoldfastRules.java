@@ -313,15 +313,25 @@ public final class HoldfastRules {
                 .because("NullAway looks at marked packages only");
     }
 
-    /** Requires each TCK check to be final and to cite a rule. */
+    /** Requires each TCK check to cite a rule, and to be final or belong to an interface of final classes. */
     public static ArchRule checksAreFinalAndCiteARule() {
         return methods()
                 .that(describe(
                         "are checks",
                         (JavaMethod m) -> m.isAnnotatedWith("org.junit.jupiter.api.Test")
                                 && m.getOwner().getSimpleName().endsWith("Checks")))
-                .should()
-                .beFinal()
+                .should(new ArchCondition<JavaMethod>("be final") {
+                    @Override
+                    public void check(JavaMethod method, ConditionEvents events) {
+                        JavaClass owner = method.getOwner();
+                        boolean isFinal = owner.isInterface()
+                                ? owner.getAllSubclasses().stream()
+                                        .allMatch(c -> c.getModifiers().contains(JavaModifier.FINAL))
+                                : method.getModifiers().contains(JavaModifier.FINAL);
+                        events.add(
+                                new SimpleConditionEvent(method, isFinal, method.getFullName() + " can be overridden"));
+                    }
+                })
                 .andShould()
                 .beAnnotatedWith(Rule.class)
                 .because("each check verifies a rule, and subclasses must not replace it");

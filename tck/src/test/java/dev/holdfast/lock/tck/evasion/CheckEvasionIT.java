@@ -253,10 +253,9 @@ class CheckEvasionIT {
     @Test
     void partialRunFails() throws Exception {
         Class<?> family = Class.forName(LockProviderTck.class.getName() + "$Exclusion");
-        Method check = family.getSuperclass()
-                .getDeclaredMethod(
-                        "required_E4_differentNamesDoNotExclude",
-                        Class.forName("dev.holdfast.lock.tck.internal.fixture.CheckContext"));
+        Method check = family.getMethod(
+                "required_E4_differentNamesDoNotExclude",
+                Class.forName("dev.holdfast.lock.tck.internal.fixture.CheckContext"));
         run(selectNestedMethod(List.of(Plain.class), family, check));
         assertThat(failures)
                 .singleElement()

@@ -20,15 +20,13 @@ import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Checks exclusion and token order under faults of a client and its network. */
-public abstract class ClientFaultChecks {
+public interface ClientFaultChecks {
     /** How often to retry a fault that may hit a background request instead of the intended one. */
-    private static final int MAX_INJECTIONS = 5;
-
-    protected ClientFaultChecks() {}
+    int MAX_INJECTIONS = 5;
 
     @Test
     @Rule({"G1", "G2"})
-    public final void required_G1_underClientCrash(CheckContext ctx) throws Exception {
+    default void required_G1_underClientCrash(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CLIENT_CRASH, scenario -> {
             TestClient a = ctx.newClient();
             TestClient b = ctx.newClient();
@@ -46,7 +44,7 @@ public abstract class ClientFaultChecks {
 
     @Test
     @Rule({"G1", "G2"})
-    public final void required_G1_underClientPause(CheckContext ctx) throws Exception {
+    default void required_G1_underClientPause(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CLIENT_PAUSE, scenario -> {
             TestClient b = ctx.newClient();
             String x = ctx.newLockName();
@@ -79,7 +77,7 @@ public abstract class ClientFaultChecks {
 
     @Test
     @Rule({"G1", "G2"})
-    public final void required_G1_underClientPartition(CheckContext ctx) throws Exception {
+    default void required_G1_underClientPartition(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CLIENT_PARTITION, scenario -> {
             TestClient a = ctx.newClient().warmUp();
             TestClient b = ctx.newClient();
@@ -107,7 +105,7 @@ public abstract class ClientFaultChecks {
 
     @Test
     @Rule({"G1", "G2"})
-    public final void required_G1_underConnectionReset(CheckContext ctx) throws Exception {
+    default void required_G1_underConnectionReset(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CONNECTION_RESET, scenario -> {
             TestClient a = ctx.newClient().warmUp();
             TestClient b = ctx.newClient().warmUp();
@@ -139,7 +137,7 @@ public abstract class ClientFaultChecks {
 
     @Test
     @Rule({"G1", "G2"})
-    public final void required_G1_underReplyLost(CheckContext ctx) throws Exception {
+    default void required_G1_underReplyLost(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.REPLY_LOST, scenario -> {
             TestClient a = ctx.newClient().warmUp();
             TestClient b = ctx.newClient();
@@ -169,7 +167,7 @@ public abstract class ClientFaultChecks {
 
     @Test
     @Rule({"G1", "G2"})
-    public final void required_G1_underLateRequest(CheckContext ctx) throws Exception {
+    default void required_G1_underLateRequest(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.LATE_REQUEST, scenario -> {
             TestClient a = ctx.newClient().warmUp();
             TestClient b = ctx.newClient();

@@ -28,12 +28,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Checks exclusion between separate JVMs, including holders that are stopped or killed. */
-public abstract class CrossProcessChecks extends WallClockChecks {
-    protected CrossProcessChecks() {}
-
+public interface CrossProcessChecks {
     @Test
     @Rule({"E1", "E3"})
-    public final void required_E1_processesExcludeEachOther(CheckContext ctx) throws Exception {
+    default void required_E1_processesExcludeEachOther(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -60,7 +58,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
 
     @Test
     @Rule({"E5", "F1"})
-    public final void required_E5_contendingProcessesNeverOverlap(CheckContext ctx) throws Exception {
+    default void required_E5_contendingProcessesNeverOverlap(CheckContext ctx) throws Exception {
         History history = new History();
         String x = ctx.newLockName();
         int rounds = ctx.rounds(40, 500);
@@ -76,7 +74,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
     /** Merges the observations of a holder, a contender and an observer, each in its own JVM, into one history. */
     @Test
     @Rule({"E1", "S4", "F1"})
-    public final void required_S4_stoppedHolderKnowsBeforeAnotherProcessIsGranted(CheckContext ctx) throws Exception {
+    default void required_S4_stoppedHolderKnowsBeforeAnotherProcessIsGranted(CheckContext ctx) throws Exception {
         assertOneHolderAtATime(ctx, (holder, held) -> {
             holder.stop();
             ctx.events().add("P", Event.Kind.CUT, "is stopped");
@@ -89,7 +87,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
     @Test
     @Exclusive
     @Rule({"E1", "S4", "F1"})
-    public final void required_S4_holderOfSilentServersKnowsBeforeAnotherProcessIsGranted(CheckContext ctx)
+    default void required_S4_holderOfSilentServersKnowsBeforeAnotherProcessIsGranted(CheckContext ctx)
             throws Exception {
         assertOneHolderAtATime(ctx, (holder, held) -> {
             ctx.servers().pause();
@@ -101,7 +99,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
         });
     }
 
-    private interface Fault {
+    interface Fault {
         void inject(TakerProcess holder, String held) throws Exception;
     }
 
@@ -141,7 +139,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
 
     @Test
     @Rule({"S4", "F1", "S5"})
-    public final void required_S4_pausedHolderIsLateAndItsWriteIsRefused(CheckContext ctx) throws Exception {
+    default void required_S4_pausedHolderIsLateAndItsWriteIsRefused(CheckContext ctx) throws Exception {
         History history = new History();
         TakerProcess process = Processes.start(ctx, "P", history);
         TestClient a = ctx.newClient();
@@ -192,7 +190,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
 
     @Test
     @Rule({"L8", "W5"})
-    public final void required_L8_killedHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
+    default void required_L8_killedHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -213,7 +211,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
 
     @Test
     @Rule({"W8", "W5"})
-    public final void required_W8_killedWaiterDoesNotBlockThoseBehind(CheckContext ctx) throws Exception {
+    default void required_W8_killedWaiterDoesNotBlockThoseBehind(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -247,7 +245,7 @@ public abstract class CrossProcessChecks extends WallClockChecks {
 
     @Test
     @Rule("C7")
-    public final void required_C7_processEndsWithoutClosing(CheckContext ctx) throws Exception {
+    default void required_C7_processEndsWithoutClosing(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         Processes.assertAcquires(ctx, process, ctx.newLockName(), Duration.ZERO);
         process.send("leave");

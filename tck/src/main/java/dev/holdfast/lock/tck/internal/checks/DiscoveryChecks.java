@@ -40,14 +40,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks provider discovery, option validation, declared guarantees and the handling of secrets. */
-public abstract class DiscoveryChecks {
-    private static final String SECRET = "hunter2-do-not-show";
-
-    protected DiscoveryChecks() {}
+public interface DiscoveryChecks {
+    String SECRET = "hunter2-do-not-show";
 
     @Test
     @Rule("D1")
-    public final void required_D1_foundUnderItsSchemeOnce(CheckContext ctx) throws Exception {
+    default void required_D1_foundUnderItsSchemeOnce(CheckContext ctx) throws Exception {
         String scheme = ctx.newRoute().provider().scheme();
         assertTrue(
                 scheme.matches("[a-z0-9-]+"),
@@ -67,7 +65,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D1")
-    public final void required_D1_markedForShadedJars(CheckContext ctx) throws Exception {
+    default void required_D1_markedForShadedJars(CheckContext ctx) throws Exception {
         String marker = "META-INF/holdfast/" + ctx.newRoute().provider().scheme();
         assertTrue(
                 DiscoveryChecks.class.getClassLoader().getResource(marker) != null,
@@ -77,7 +75,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D2")
-    public final void required_D2_unknownOptionIsRefusedNamingIt(CheckContext ctx) throws Exception {
+    default void required_D2_unknownOptionIsRefusedNamingIt(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         String message = problemsOfOpening(ctx, route, ctx.options(route, "no-such-option=1"));
         assertTrue(message.contains("no-such-option"), "the message does not name the unknown option: %s", message);
@@ -89,7 +87,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D2")
-    public final void required_D2_optionsAreCheckedBeforeServersAreCalled(CheckContext ctx) throws Exception {
+    default void required_D2_optionsAreCheckedBeforeServersAreCalled(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         route.cut();
         String message = problemsOfOpening(ctx, route, ctx.options(route, "no-such-option=1"));
@@ -101,7 +99,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D3")
-    public final void required_D3_allProblemsAreReportedTogether(CheckContext ctx) throws Exception {
+    default void required_D3_allProblemsAreReportedTogether(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         String message = problemsOfOpening(
                 ctx, route, ctx.options(route, "no-such-option=1", "operation-timeout=soon", "namespace=a b"));
@@ -127,7 +125,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D4")
-    public final void required_D4_effectiveClaimsNoMoreThanDeclared(CheckContext ctx) throws Exception {
+    default void required_D4_effectiveClaimsNoMoreThanDeclared(CheckContext ctx) throws Exception {
         LockGuarantees declared = ctx.declared();
         LockGuarantees effective = ctx.effective();
         assertEquals(
@@ -159,7 +157,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D5")
-    public final void required_D5_effectiveNeedsNothingAndLoweredClaimsAreExplained(CheckContext ctx) throws Exception {
+    default void required_D5_effectiveNeedsNothingAndLoweredClaimsAreExplained(CheckContext ctx) throws Exception {
         LockClient client = ctx.newClient().lockClient();
         assertTrue(
                 client.guarantees().needs().isEmpty(),
@@ -176,7 +174,7 @@ public abstract class DiscoveryChecks {
 
     @Test
     @Rule("D6")
-    public final void required_D6_unmetRequirementIsRefusedAtOpening(CheckContext ctx) throws Exception {
+    default void required_D6_unmetRequirementIsRefusedAtOpening(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         Require require = unmetRequirement(ctx);
         try (LockClient client = ctx.openClient(route, ctx.options(route), require)) {
@@ -215,7 +213,7 @@ public abstract class DiscoveryChecks {
     @Test
     @Exclusive
     @Rule("D7")
-    public final void required_D7_secretsAreNotShown(CheckContext ctx) throws Exception {
+    default void required_D7_secretsAreNotShown(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         // Use a separate namespace, because entries of an authenticated client may be inaccessible to others.
         LockOptions options = route.options()

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.tck.internal.checks;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.CLEANUP_LIMIT;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
@@ -18,18 +19,16 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks how a client reports unavailable servers, and that it recovers from an outage. */
-public abstract class ErrorsChecks extends UnknownOutcomeChecks {
-    protected ErrorsChecks() {}
-
+public interface ErrorsChecks {
     @Test
     @Rule("X1")
-    public final void required_X1_refusedConnectionsAreUnavailable(CheckContext ctx) throws Exception {
+    default void required_X1_refusedConnectionsAreUnavailable(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         a.resetConnections();
         for (Duration wait : List.of(Duration.ZERO, Duration.ofMillis(300))) {
             long from = ctx.now();
             LockUnavailableException e =
-                    assertUnavailable(a, ctx.request(ctx.newLockName()).waitUpTo(wait), "it cannot reach any server");
+                    a.assertUnavailable(ctx.request(ctx.newLockName()).waitUpTo(wait), "it cannot reach any server");
             assertTrue(e.getMessage() != null && !e.getMessage().isEmpty(), "the exception has no message");
             assertTrue(
                     e.getCause() != null || !e.nodes().isEmpty(),
@@ -47,13 +46,13 @@ public abstract class ErrorsChecks extends UnknownOutcomeChecks {
 
     @Test
     @Rule({"X1", "W2", "P1"})
-    public final void required_X1_silentServersAreUnavailableInTime(CheckContext ctx) throws Exception {
+    default void required_X1_silentServersAreUnavailableInTime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         a.partition();
         for (Duration wait : List.of(
                 Duration.ZERO, Duration.ofMillis(200), ctx.operationTimeout().multipliedBy(2))) {
             long from = ctx.now();
-            assertUnavailable(a, ctx.request(ctx.newLockName()).waitUpTo(wait), "no server responds to it");
+            a.assertUnavailable(ctx.request(ctx.newLockName()).waitUpTo(wait), "no server responds to it");
             ctx.timing().assertNotBefore("A's call failed", from, ctx.now(), wait);
             ctx.timing()
                     .assertWithin(
@@ -67,11 +66,11 @@ public abstract class ErrorsChecks extends UnknownOutcomeChecks {
     @Test
     @Exclusive
     @Rule({"X1", "X5"})
-    public final void required_X1_pausedServersAreUnavailable(CheckContext ctx) throws Exception {
+    default void required_X1_pausedServersAreUnavailable(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         String x = ctx.newLockName();
         ctx.servers().pause();
-        assertUnavailable(a, ctx.request(x).waitUpTo(Duration.ofMillis(200)), "the servers are paused");
+        a.assertUnavailable(ctx.request(x).waitUpTo(Duration.ofMillis(200)), "the servers are paused");
         ctx.servers().resume();
         a.assertAcquiresWithin(CLEANUP_LIMIT.plus(ctx.serverExpiry()), ctx.request(x), "the servers have resumed");
     }
@@ -79,10 +78,10 @@ public abstract class ErrorsChecks extends UnknownOutcomeChecks {
     @Test
     @Exclusive
     @Rule({"X1", "X5"})
-    public final void required_X5_sameClientWorksAfterAServerRestart(CheckContext ctx) throws Exception {
+    default void required_X5_sameClientWorksAfterAServerRestart(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         ctx.servers().kill();
-        assertUnavailable(a, ctx.request(ctx.newLockName()).waitUpTo(Duration.ofMillis(300)), "the servers are down");
+        a.assertUnavailable(ctx.request(ctx.newLockName()).waitUpTo(Duration.ofMillis(300)), "the servers are down");
         ctx.servers().start();
         if (!ctx.effective().survives(Property.TOKEN_ORDER, Fault.SERVER_RESTART)) {
             // The client may reject the first grant, because its token reveals the data loss (F5).
@@ -98,7 +97,7 @@ public abstract class ErrorsChecks extends UnknownOutcomeChecks {
 
     @Test
     @Rule("X2")
-    public final void required_X2_unavailableIsTriedAgainUntilTheLimit(CheckContext ctx) throws Exception {
+    default void required_X2_unavailableIsTriedAgainUntilTheLimit(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         a.resetConnections();
         Task<Lease> waiter = ctx.startTask(
@@ -114,7 +113,7 @@ public abstract class ErrorsChecks extends UnknownOutcomeChecks {
 
     @Test
     @Rule("X5")
-    public final void required_X5_sameClientWorksAfterAnOutage(CheckContext ctx) throws Exception {
+    default void required_X5_sameClientWorksAfterAnOutage(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         for (int i = 0; i < ctx.rounds(2, 10); i++) {
             if (i % 2 == 0) {
@@ -122,8 +121,8 @@ public abstract class ErrorsChecks extends UnknownOutcomeChecks {
             } else {
                 a.partition();
             }
-            assertUnavailable(
-                    a, ctx.request(ctx.newLockName()).waitUpTo(Duration.ofMillis(100)), "it cannot reach any server");
+            a.assertUnavailable(
+                    ctx.request(ctx.newLockName()).waitUpTo(Duration.ofMillis(100)), "it cannot reach any server");
             a.heal();
             Lease lease = a.assertAcquiresWithin(CLEANUP_LIMIT, ctx.request(ctx.newLockName()), "the outage is over");
             ctx.sleep(ctx.lease().dividedBy(2));

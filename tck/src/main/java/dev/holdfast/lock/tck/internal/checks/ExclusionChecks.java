@@ -23,12 +23,10 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 /** Checks that no other owner gets a lock while a lease on it is valid. */
-public abstract class ExclusionChecks extends HandoffChecks {
-    protected ExclusionChecks() {}
-
+public interface ExclusionChecks {
     @Test
     @Rule("E1")
-    public final void required_E1_secondClientIsRefused(CheckContext ctx) throws Exception {
+    default void required_E1_secondClientIsRefused(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -40,7 +38,7 @@ public abstract class ExclusionChecks extends HandoffChecks {
 
     @Test
     @Rule({"E1", "E2"})
-    public final void required_E1_contendersWhoAskAtOnceAreGrantedOneByOne(CheckContext ctx) throws Exception {
+    default void required_E1_contendersWhoAskAtOnceAreGrantedOneByOne(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         for (String x : ctx.newLockNames(ctx.rounds(5, 40))) {
@@ -71,7 +69,7 @@ public abstract class ExclusionChecks extends HandoffChecks {
     @Test
     @Exclusive
     @Rule({"E1", "L1"})
-    public final void required_E1_heldAcrossServerRestart(CheckContext ctx) throws Exception {
+    default void required_E1_heldAcrossServerRestart(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().exclusion().contains(Fault.SERVER_RESTART), "exclusion across SERVER_RESTART");
         TestClient a = ctx.newLongLivedClient();
@@ -104,7 +102,7 @@ public abstract class ExclusionChecks extends HandoffChecks {
 
     @Test
     @Rule("E2")
-    public final void required_E2_secondCallerOfTheSameClientIsRefused(CheckContext ctx) throws Exception {
+    default void required_E2_secondCallerOfTheSameClientIsRefused(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -127,7 +125,7 @@ public abstract class ExclusionChecks extends HandoffChecks {
 
     @Test
     @Rule("E3")
-    public final void required_E3_freeForEveryClientAfterRelease(CheckContext ctx) throws Exception {
+    default void required_E3_freeForEveryClientAfterRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -138,7 +136,7 @@ public abstract class ExclusionChecks extends HandoffChecks {
 
     @Test
     @Rule("E4")
-    public final void required_E4_differentNamesDoNotExclude(CheckContext ctx) throws Exception {
+    default void required_E4_differentNamesDoNotExclude(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease x = a.assertAcquires(ctx.request(ctx.newLockName()));
@@ -153,7 +151,7 @@ public abstract class ExclusionChecks extends HandoffChecks {
 
     @Test
     @Rule({"E5", "P6"})
-    public final void required_E5_counterLosesNoUpdate(CheckContext ctx) throws Exception {
+    default void required_E5_counterLosesNoUpdate(CheckContext ctx) throws Exception {
         int rounds = ctx.rounds(4, 60);
         String x = ctx.newLockName();
         AtomicInteger counter = new AtomicInteger();

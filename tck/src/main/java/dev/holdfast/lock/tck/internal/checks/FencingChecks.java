@@ -28,9 +28,7 @@ import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 
 /** Checks that fencing tokens are unique, ordered and constant, as far as the backend declares. */
-public abstract class FencingChecks {
-    protected FencingChecks() {}
-
+public interface FencingChecks {
     private static void assumeOrderedTokens(CheckContext ctx) {
         ctx.assumeDeclared(ctx.effective().fencing().compareTo(Fencing.ORDERED) >= 0, "fencing ORDERED or DURABLE");
     }
@@ -51,7 +49,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F1")
-    public final void required_F1_tokensRiseWhoeverHoldsAndHoweverItEnds(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRiseWhoeverHoldsAndHoweverItEnds(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         List<TestClient> clients = List.of(ctx.newClient(), ctx.newClient(), ctx.newClient());
         String x = ctx.newLockName();
@@ -76,7 +74,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F1")
-    public final void required_F1_tokensRiseAcrossClients(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRiseAcrossClients(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         String x = ctx.newLockName();
         Lease before = null;
@@ -93,7 +91,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F1")
-    public final void required_F1_tokensRiseAfterRevocation(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRiseAfterRevocation(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -113,7 +111,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule({"F1", "P6"})
-    public final void required_F1_tokensRiseWhileANamePassesThroughOneClient(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRiseWhileANamePassesThroughOneClient(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -150,7 +148,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F1")
-    public final void required_F1_tokensRiseInOrderOfGrantUnderContention(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRiseInOrderOfGrantUnderContention(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         String x = ctx.newLockName();
         List<Long> tokens = new ArrayList<>();
@@ -188,7 +186,7 @@ public abstract class FencingChecks {
     @Test
     @Exclusive
     @Rule("F1")
-    public final void required_F1_tokensRisePastTheLimitsOfSmallerNumbers(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRisePastTheLimitsOfSmallerNumbers(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         for (long limit : List.of(1L << 31, 1L << 32, 1L << 53)) {
             // Use a separate namespace, so that the clients of other checks do not see the tokens jump.
@@ -217,7 +215,7 @@ public abstract class FencingChecks {
     @Test
     @Exclusive
     @Rule("F1")
-    public final void required_F1_tokensRiseAcrossServerRestart(CheckContext ctx) throws Exception {
+    default void required_F1_tokensRiseAcrossServerRestart(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().tokenOrder().contains(Fault.SERVER_RESTART), "token order across SERVER_RESTART");
         TestClient a = ctx.newClient("operation-timeout=2s");
@@ -236,7 +234,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F2")
-    public final void required_F2_tokenIsPositiveAndConstant(CheckContext ctx) throws Exception {
+    default void required_F2_tokenIsPositiveAndConstant(CheckContext ctx) throws Exception {
         assumeTokens(ctx);
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -259,7 +257,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F3")
-    public final void required_F3_noTokenIsNoNumber(CheckContext ctx) throws Exception {
+    default void required_F3_noTokenIsNoNumber(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.effective().fencing() == Fencing.NONE, "the backend has tokens; see F1, F2 and F4");
         Lease held = ctx.newClient().assertAcquires(ctx.request(ctx.newLockName()));
         assertEquals("findToken()", OptionalLong.empty(), held.findToken());
@@ -272,7 +270,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F4")
-    public final void required_F4_tokensAreNeverRepeated(CheckContext ctx) throws Exception {
+    default void required_F4_tokensAreNeverRepeated(CheckContext ctx) throws Exception {
         assumeTokens(ctx);
         Map<Long, Lease> seen = new HashMap<>();
         String x = ctx.newLockName();
@@ -289,7 +287,7 @@ public abstract class FencingChecks {
     @Test
     @Exclusive
     @Rule({"F5", "X2"})
-    public final void required_F5_lostDataIsRefusedAndTheGrantGivenBack(CheckContext ctx) throws Exception {
+    default void required_F5_lostDataIsRefusedAndTheGrantGivenBack(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -338,7 +336,7 @@ public abstract class FencingChecks {
 
     @Test
     @Rule("F6")
-    public final void required_F6_failedAttemptsDoNotChangeTheToken(CheckContext ctx) throws Exception {
+    default void required_F6_failedAttemptsDoNotChangeTheToken(CheckContext ctx) throws Exception {
         assumeTokens(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();

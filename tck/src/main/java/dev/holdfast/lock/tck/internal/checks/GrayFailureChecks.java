@@ -22,17 +22,15 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 /** Checks exclusion under faults that their victim does not notice: freezes, and connections that fall silent. */
-public abstract class GrayFailureChecks extends UnevenNetworkChecks {
+public interface GrayFailureChecks {
     /** Clients choose their server, so several are needed to have one on each. */
-    private static final int CLIENTS = 4;
-
-    protected GrayFailureChecks() {}
+    int CLIENTS = 4;
 
     /** A resumed leader may expire leases that its successor has renewed, before it learns that it was replaced. */
     @Test
     @Exclusive
     @Rule({"G1", "G4"})
-    public final void required_G1_leaderIsFrozenForLongerThanALease(CheckContext ctx) throws Exception {
+    default void required_G1_leaderIsFrozenForLongerThanALease(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.harness().nodes().size() > 2, "replacing a leader needs at least three servers");
         ctx.assumeDeclared(
                 ctx.effective().survives(Property.EXCLUSION, Fault.NODE_LOSS), "exclusion under " + Fault.NODE_LOSS);
@@ -68,7 +66,7 @@ public abstract class GrayFailureChecks extends UnevenNetworkChecks {
     @Test
     @Exclusive
     @Rule({"G1", "S4"})
-    public final void required_G1_clientIsPausedAndThenPartitioned(CheckContext ctx) throws Exception {
+    default void required_G1_clientIsPausedAndThenPartitioned(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().survives(Property.EXCLUSION, Fault.CLIENT_PAUSE)
                         && ctx.effective().survives(Property.EXCLUSION, Fault.CLIENT_PARTITION),
@@ -112,7 +110,7 @@ public abstract class GrayFailureChecks extends UnevenNetworkChecks {
 
     @Test
     @Rule({"G1", "S4"})
-    public final void required_G1_holdersConnectionIsDroppedSilently(CheckContext ctx) throws Exception {
+    default void required_G1_holdersConnectionIsDroppedSilently(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().survives(Property.EXCLUSION, Fault.CLIENT_PARTITION),
                 "exclusion under " + Fault.CLIENT_PARTITION);

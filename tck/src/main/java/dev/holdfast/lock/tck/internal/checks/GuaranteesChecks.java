@@ -11,69 +11,67 @@ import org.junit.jupiter.api.Test;
  * Fills the guarantee matrix by testing each property under each fault; this class covers the server faults. A violated
  * claim fails the check. A fault without a claim is injected too, and the report records the result as an example.
  */
-public abstract class GuaranteesChecks extends ClientFaultChecks {
-    protected GuaranteesChecks() {}
-
+public interface GuaranteesChecks {
     @Test
     @Exclusive
     @Rule({"G1", "G2", "G3"})
-    public final void required_G1_underServerRestart(CheckContext ctx) throws Exception {
+    default void required_G1_underServerRestart(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.SERVER_RESTART, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2"})
-    public final void required_G1_underPowerLoss(CheckContext ctx) throws Exception {
+    default void required_G1_underPowerLoss(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.POWER_LOSS, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2", "G3"})
-    public final void required_G1_underNodeLoss(CheckContext ctx) throws Exception {
+    default void required_G1_underNodeLoss(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.NODE_LOSS, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2", "G3"})
-    public final void required_G1_underNodePartition(CheckContext ctx) throws Exception {
+    default void required_G1_underNodePartition(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.NODE_PARTITION, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2"})
-    public final void required_G1_underFailover(CheckContext ctx) throws Exception {
+    default void required_G1_underFailover(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.FAILOVER, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2"})
-    public final void required_G1_underClockJump(CheckContext ctx) throws Exception {
+    default void required_G1_underClockJump(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CLOCK_JUMP, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2"})
-    public final void required_G1_underMemoryPressure(CheckContext ctx) throws Exception {
+    default void required_G1_underMemoryPressure(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.MEMORY_PRESSURE, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2"})
-    public final void required_G1_afterEmptyRestart(CheckContext ctx) throws Exception {
+    default void required_G1_afterEmptyRestart(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.EMPTY_RESTART, FaultScenario::injectAll);
     }
 
     @Test
     @Exclusive
     @Rule({"G1", "G2"})
-    public final void required_G1_afterBackupRestore(CheckContext ctx) throws Exception {
+    default void required_G1_afterBackupRestore(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.BACKUP_RESTORE, FaultScenario::injectAll);
     }
 }

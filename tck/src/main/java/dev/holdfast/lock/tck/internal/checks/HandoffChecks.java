@@ -17,12 +17,10 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 /** Checks that the server confirms a handoff between callers of the same client like any other grant. */
-public abstract class HandoffChecks extends InspectionChecks {
-    protected HandoffChecks() {}
-
+public interface HandoffChecks {
     @Test
     @Rule({"E7", "E1", "F1"})
-    public final void required_E7_handoffAfterARevocationRespectsTheNewHolder(CheckContext ctx) throws Exception {
+    default void required_E7_handoffAfterARevocationRespectsTheNewHolder(CheckContext ctx) throws Exception {
         TestClient b = ctx.newClient().warmUp();
         for (String x : ctx.newLockNames(ctx.rounds(2, 10))) {
             // A revocation may end the holder's session, so each round has its own client.
@@ -60,7 +58,7 @@ public abstract class HandoffChecks extends InspectionChecks {
 
     @Test
     @Rule("E7")
-    public final void required_E7_noHandoffWithoutTheServers(CheckContext ctx) throws Exception {
+    default void required_E7_noHandoffWithoutTheServers(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName());
         Lease held = a.assertAcquires(request);

@@ -17,9 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks that {@code inspect} reports the current holder and waiters. */
-public abstract class InspectionChecks {
-    protected InspectionChecks() {}
-
+public interface InspectionChecks {
     /** Returns the reported holder of a lock that the given lease holds. Skips the check if there is no inspection. */
     static LockStatus.Holder holderOf(TestClient observer, Lease held) throws InterruptedException {
         return observer.inspectOrSkip(held.name())
@@ -37,7 +35,7 @@ public abstract class InspectionChecks {
 
     @Test
     @Rule("E6")
-    public final void required_E6_inspectionTellsWhoHoldsAndWhoWaits(CheckContext ctx) throws Exception {
+    default void required_E6_inspectionTellsWhoHoldsAndWhoWaits(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -71,7 +69,7 @@ public abstract class InspectionChecks {
 
     @Test
     @Rule("E6")
-    public final void required_E6_inspectionNamesTheCurrentLeaseAfterAHandoff(CheckContext ctx) throws Exception {
+    default void required_E6_inspectionNamesTheCurrentLeaseAfterAHandoff(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName());

@@ -10,12 +10,10 @@ import org.junit.jupiter.api.Test;
  * Checks that each operation is safe however its requests interleave with an expiry, a revocation and another client's
  * grant. Revocations have their own checks, because they need a hook of the harness.
  */
-public abstract class InterleavingChecks {
-    protected InterleavingChecks() {}
-
+public interface InterleavingChecks {
     @Test
     @Rule({"G8", "E1", "F1", "L8"})
-    public final void required_G8_acquireRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void required_G8_acquireRacesWithExpiry(CheckContext ctx) throws Exception {
         InterleavingSweep sweep = new InterleavingSweep(ctx).add(SweptOperation.ACQUIRE, Rival.WAITS, Rival.OVERTAKES);
         if (ctx.effective().hold() == HoldModel.LEASE) {
             sweep.add(SweptOperation.TAKEOVER, Rival.WAITS);
@@ -25,7 +23,7 @@ public abstract class InterleavingChecks {
 
     @Test
     @Rule({"G8", "F1", "E1"})
-    public final void required_G8_acquireRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void required_G8_acquireRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx)
                 .add(SweptOperation.ACQUIRE, Rival.REVOKES)
                 .add(SweptOperation.WAIT, Rival.REVOKES)
@@ -34,7 +32,7 @@ public abstract class InterleavingChecks {
 
     @Test
     @Rule({"G8", "P3", "X3"})
-    public final void required_G8_recoveryFromALostResponseRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void required_G8_recoveryFromALostResponseRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx)
                 .add(SweptOperation.RETRY, Rival.WAITS)
                 .add(SweptOperation.ABANDON, Rival.WAITS)
@@ -43,13 +41,13 @@ public abstract class InterleavingChecks {
 
     @Test
     @Rule({"G8", "N4", "E1"})
-    public final void required_G8_renewalRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void required_G8_renewalRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.RENEW, Rival.WAITS).run();
     }
 
     @Test
     @Rule({"G8", "N4", "R9"})
-    public final void required_G8_renewalRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void required_G8_renewalRacesWithRevocation(CheckContext ctx) throws Exception {
         Rival[] rivals = ctx.effective().hold() == HoldModel.LEASE
                 ? new Rival[] {Rival.REVOKES, Rival.REVOKES_AND_CRASHES}
                 : new Rival[] {Rival.REVOKES};
@@ -58,25 +56,25 @@ public abstract class InterleavingChecks {
 
     @Test
     @Rule({"G8", "R1", "R2"})
-    public final void required_G8_releaseRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void required_G8_releaseRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.WAITS).run();
     }
 
     @Test
     @Rule({"G8", "R1", "R9"})
-    public final void required_G8_releaseRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void required_G8_releaseRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.REVOKES).run();
     }
 
     @Test
     @Rule({"G8", "P6", "E1"})
-    public final void required_G8_handoffRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void required_G8_handoffRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.HANDOFF, Rival.WAITS).run();
     }
 
     @Test
     @Rule({"G8", "P6", "F1"})
-    public final void required_G8_handoffRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void required_G8_handoffRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.HANDOFF, Rival.REVOKES).run();
     }
 }

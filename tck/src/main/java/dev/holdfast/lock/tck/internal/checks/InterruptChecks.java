@@ -2,6 +2,7 @@ package dev.holdfast.lock.tck.internal.checks;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.LONG_WAIT;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.tck.Rule;
@@ -15,13 +16,11 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks that an interrupt ends a wait promptly and leaves nothing behind. */
-public abstract class InterruptChecks extends WaitLimitChecks {
-
-    protected InterruptChecks() {}
+public interface InterruptChecks {
 
     @Test
     @Rule({"W6", "W8"})
-    public final void required_W6_interruptedWaiterEndsAndLeavesNothing(CheckContext ctx) throws Exception {
+    default void required_W6_interruptedWaiterEndsAndLeavesNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -53,7 +52,7 @@ public abstract class InterruptChecks extends WaitLimitChecks {
     @Test
     @Exclusive
     @Rule({"W6", "C5"})
-    public final void required_W6_allWaitersInterruptedAtOnceLeaveNothing(CheckContext ctx) throws Exception {
+    default void required_W6_allWaitersInterruptedAtOnceLeaveNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -104,7 +103,7 @@ public abstract class InterruptChecks extends WaitLimitChecks {
 
     @Test
     @Rule("W7")
-    public final void required_W7_interruptedCallerMakesNoAttempt(CheckContext ctx) throws Exception {
+    default void required_W7_interruptedCallerMakesNoAttempt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();

@@ -3,6 +3,7 @@ package dev.holdfast.lock.tck.internal.checks;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertEquals;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.CLOCK_RESOLUTION;
 
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
@@ -22,12 +23,10 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
 /** Checks how long the server keeps a lock, and how leases are rounded and ended. */
-public abstract class LeaseChecks extends LeaseValidityChecks {
-    protected LeaseChecks() {}
-
+public interface LeaseChecks {
     @Test
     @Rule("L1")
-    public final void required_L1_serverHoldsForTheWholeLease(CheckContext ctx) throws Exception {
+    default void required_L1_serverHoldsForTheWholeLease(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE,
                 "the client ends a fixed lease if a session or a connection holds the lock");
@@ -59,7 +58,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule({"L1", "N1"})
-    public final void required_L1_serverHoldsForTheWholeLeaseAfterARenewal(CheckContext ctx) throws Exception {
+    default void required_L1_serverHoldsForTheWholeLeaseAfterARenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
@@ -88,7 +87,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L4")
-    public final void required_L4_tooShortALeaseIsRoundedUp(CheckContext ctx) throws Exception {
+    default void required_L4_tooShortALeaseIsRoundedUp(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         for (Duration lease : List.of(Duration.ofNanos(1), Duration.ofMillis(1), Duration.ofNanos(1_500_001))) {
@@ -114,7 +113,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L4")
-    public final void required_L4_requestWithoutALeaseIsGranted(CheckContext ctx) throws Exception {
+    default void required_L4_requestWithoutALeaseIsGranted(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         try {
             a.assertReleases(a.assertAcquires(LockRequest.of(ctx.newLockName())));
@@ -125,7 +124,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule({"L1", "L4"})
-    public final void required_L4_leasesAreNeverShortened(CheckContext ctx) throws Exception {
+    default void required_L4_leasesAreNeverShortened(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         Duration odd = ctx.lease().plus(Duration.ofNanos(1));
         for (Duration lease : List.of(odd, ctx.lease().multipliedBy(2).plusMillis(1), Duration.ofSeconds(29))) {
@@ -149,7 +148,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L5")
-    public final void required_L5_leaseOfNothingIsRefused(CheckContext ctx) throws Exception {
+    default void required_L5_leaseOfNothingIsRefused(CheckContext ctx) throws Exception {
         LockRequest request = LockRequest.of(ctx.newLockName());
         for (Duration none : List.of(Duration.ZERO, Duration.ofNanos(-1), Duration.ofDays(-1))) {
             for (UnaryOperator<LockRequest> form : List.<UnaryOperator<LockRequest>>of(
@@ -165,7 +164,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L6")
-    public final void required_L6_fixedLeaseIsLostAtItsEnd(CheckContext ctx) throws Exception {
+    default void required_L6_fixedLeaseIsLostAtItsEnd(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -193,7 +192,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L7")
-    public final void required_L7_maxHoldEndsARenewedLease(CheckContext ctx) throws Exception {
+    default void required_L7_maxHoldEndsARenewedLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -218,7 +217,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L8")
-    public final void required_L8_deadHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
+    default void required_L8_deadHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
         boolean useDefaultLease = ctx.clock().isVirtual() || ctx.rounds(0, 1) == 1;
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
@@ -234,7 +233,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule("L9")
-    public final void required_L9_expiredHoldIsReleasedInTheBackground(CheckContext ctx) throws Exception {
+    default void required_L9_expiredHoldIsReleasedInTheBackground(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -250,7 +249,7 @@ public abstract class LeaseChecks extends LeaseValidityChecks {
 
     @Test
     @Rule({"L9", "R1", "R2"})
-    public final void required_L9_lateReleaseOfAnExpiredHoldChecksTheOwner(CheckContext ctx) throws Exception {
+    default void required_L9_lateReleaseOfAnExpiredHoldChecksTheOwner(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();

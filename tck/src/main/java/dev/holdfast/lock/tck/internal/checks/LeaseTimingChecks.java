@@ -25,11 +25,9 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Checks that the holder and the servers agree on when a lease starts and how long it lasts. */
-public abstract class LeaseTimingChecks {
-    protected LeaseTimingChecks() {}
-
+public interface LeaseTimingChecks {
     /** The ways in which a lease starts. A backend may compute the expiry separately for each. */
-    private enum Start {
+    enum Start {
         ACQUIRE("an acquire"),
         RENEWAL("a renewal"),
         HANDOFF("a handoff"),
@@ -45,7 +43,7 @@ public abstract class LeaseTimingChecks {
     /** Detects both truncation and rounding to the nearest second. */
     @Test
     @Rule({"L1", "E1"})
-    public final void required_L1_leaseOfNoWholeNumberOfSecondsIsKept(CheckContext ctx) throws Exception {
+    default void required_L1_leaseOfNoWholeNumberOfSecondsIsKept(CheckContext ctx) throws Exception {
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         Duration seconds = Duration.ofSeconds(Math.max(1, ctx.lease().toSeconds()));
         Scenarios scenarios = new Scenarios(ctx);
@@ -62,7 +60,7 @@ public abstract class LeaseTimingChecks {
     /** Also detects a timestamp between two requests of one operation, which the holder's view alone cannot show. */
     @Test
     @Rule({"P2", "L3", "E1"})
-    public final void required_P2_distantHolderEndsBeforeANearRivalIsGranted(CheckContext ctx) throws Exception {
+    default void required_P2_distantHolderEndsBeforeANearRivalIsGranted(CheckContext ctx) throws Exception {
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         Duration oneWay = ctx.lease().dividedBy(10);
         String fault = "the holder has " + Describe.duration(oneWay) + " of one-way latency";
@@ -80,7 +78,7 @@ public abstract class LeaseTimingChecks {
     /** Calls the backend directly, because the client hides the timestamp of a check behind the end of a fixed lease. */
     @Test
     @Rule("P2")
-    public final void required_P2_checkAndRenewalAreTimestampedBeforeTheirRequest(CheckContext ctx) throws Exception {
+    default void required_P2_checkAndRenewalAreTimestampedBeforeTheirRequest(CheckContext ctx) throws Exception {
         AtomicReference<Hold> granted = new AtomicReference<>();
         TestClient a = ctx.newClient(exposingHolds(ctx.harness().route(), granted::set), Clients.LONG_TIMEOUT);
         Lease lease = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));

@@ -19,9 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** Checks the holder's own view of how long its lease is valid. */
-public abstract class LeaseValidityChecks extends MinimumHoldChecks {
-
-    protected LeaseValidityChecks() {}
+public interface LeaseValidityChecks {
 
     /** Returns the validity of a lease after the deduction for clock drift. */
     private static Duration validity(Duration lease) {
@@ -30,7 +28,7 @@ public abstract class LeaseValidityChecks extends MinimumHoldChecks {
 
     @Test
     @Rule("L2")
-    public final void required_L2_remainingFallsToZero(CheckContext ctx) throws Exception {
+    default void required_L2_remainingFallsToZero(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         // Short enough to need no renewal if a session holds the lock.
         Lease held = a.assertAcquires(
@@ -60,7 +58,7 @@ public abstract class LeaseValidityChecks extends MinimumHoldChecks {
 
     @Test
     @Rule({"L2", "N2"})
-    public final void required_L2_heldEndsInTimeWithoutServers(CheckContext ctx) throws Exception {
+    default void required_L2_heldEndsInTimeWithoutServers(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         List<Lease> leases = new ArrayList<>();
         for (String x : ctx.newLockNames(5)) {
@@ -88,7 +86,7 @@ public abstract class LeaseValidityChecks extends MinimumHoldChecks {
 
     @Test
     @Rule({"L3", "P2"})
-    public final void required_L3_promiseCountsFromBeforeTheRequest(CheckContext ctx) throws Exception {
+    default void required_L3_promiseCountsFromBeforeTheRequest(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         Duration oneWay = ctx.lease().dividedBy(10);
         a.addLatency(oneWay);
@@ -110,7 +108,7 @@ public abstract class LeaseValidityChecks extends MinimumHoldChecks {
 
     @Test
     @Rule({"L3", "P2"})
-    public final void required_L3_renewedPromiseCountsFromBeforeTheRenewal(CheckContext ctx) throws Exception {
+    default void required_L3_renewedPromiseCountsFromBeforeTheRenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         Duration oneWay = ctx.lease().dividedBy(10);
@@ -143,7 +141,7 @@ public abstract class LeaseValidityChecks extends MinimumHoldChecks {
 
     @Test
     @Rule("L3")
-    public final void required_L3_driftIsTakenOff(CheckContext ctx) throws Exception {
+    default void required_L3_driftIsTakenOff(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         for (long factor : new long[] {1, 10, 100}) {
             long requestedAt = ctx.now();
@@ -168,7 +166,7 @@ public abstract class LeaseValidityChecks extends MinimumHoldChecks {
 
     @Test
     @Rule("L10")
-    public final void required_L10_checkpointAsksForWhatIsLeftAndNoServer(CheckContext ctx) throws Exception {
+    default void required_L10_checkpointAsksForWhatIsLeftAndNoServer(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         a.partition();

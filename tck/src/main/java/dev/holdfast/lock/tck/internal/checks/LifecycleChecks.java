@@ -20,15 +20,13 @@ import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
 
 /** Checks the effects of closing a client. */
-public abstract class LifecycleChecks extends ResourceChecks {
+public interface LifecycleChecks {
     /** The time that disconnecting may add to the close timeout. */
-    private static final Duration DISCONNECT = Duration.ofMillis(500);
-
-    protected LifecycleChecks() {}
+    Duration DISCONNECT = Duration.ofMillis(500);
 
     @Test
     @Rule("C1")
-    public final void required_C1_closingEndsWaiters(CheckContext ctx) throws Exception {
+    default void required_C1_closingEndsWaiters(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -62,7 +60,7 @@ public abstract class LifecycleChecks extends ResourceChecks {
 
     @Test
     @Rule("C2")
-    public final void required_C2_closingReleasesWhatIsHeld(CheckContext ctx) throws Exception {
+    default void required_C2_closingReleasesWhatIsHeld(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
@@ -78,7 +76,7 @@ public abstract class LifecycleChecks extends ResourceChecks {
 
     @Test
     @Rule("C2")
-    public final void required_C2_closingIsBoundedWithoutServers(CheckContext ctx) throws Exception {
+    default void required_C2_closingIsBoundedWithoutServers(CheckContext ctx) throws Exception {
         TestClient a =
                 ctx.newClient("close-timeout=600ms", "operation-timeout=5s").warmUp();
         for (String x : ctx.newLockNames(40)) {
@@ -101,7 +99,7 @@ public abstract class LifecycleChecks extends ResourceChecks {
 
     @Test
     @Rule("C3")
-    public final void required_C3_closingTwiceIsHarmless(CheckContext ctx) throws Exception {
+    default void required_C3_closingTwiceIsHarmless(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -117,7 +115,7 @@ public abstract class LifecycleChecks extends ResourceChecks {
 
     @Test
     @Rule("C4")
-    public final void required_C4_closedClientRefusesEveryCall(CheckContext ctx) throws Exception {
+    default void required_C4_closedClientRefusesEveryCall(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         LockClient locks = a.lockClient();
@@ -143,7 +141,7 @@ public abstract class LifecycleChecks extends ResourceChecks {
 
     @Test
     @Rule("C6")
-    public final void required_C6_closingOneClientLeavesOthersAlone(CheckContext ctx) throws Exception {
+    default void required_C6_closingOneClientLeavesOthersAlone(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();

@@ -25,13 +25,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Checks the delivery of events to loss listeners and client listeners. */
-public abstract class ListenerChecks {
-
-    protected ListenerChecks() {}
+public interface ListenerChecks {
 
     @Test
     @Rule("S1")
-    public final void required_S1_eachListenerIsToldOnceAndMayBlock(CheckContext ctx) throws Exception {
+    default void required_S1_eachListenerIsToldOnceAndMayBlock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x).fixedLease(ctx.lease().dividedBy(2)));
@@ -66,7 +64,7 @@ public abstract class ListenerChecks {
 
     @Test
     @Rule("S2")
-    public final void required_S2_nobodyIsToldOfARelease(CheckContext ctx) throws Exception {
+    default void required_S2_nobodyIsToldOfARelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         List<LeaseLoss> notified = new CopyOnWriteArrayList<>();
@@ -86,7 +84,7 @@ public abstract class ListenerChecks {
 
     @Test
     @Rule("S6")
-    public final void required_S6_slowAndFailingListenersDelayNothing(CheckContext ctx) throws Exception {
+    default void required_S6_slowAndFailingListenersDelayNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         AtomicBoolean end = new AtomicBoolean();
         for (String x : ctx.newLockNames(12)) {
@@ -128,7 +126,7 @@ public abstract class ListenerChecks {
 
     @Test
     @Rule("S7")
-    public final void required_S7_lateListenerIsToldToo(CheckContext ctx) throws Exception {
+    default void required_S7_lateListenerIsToldToo(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         Lease held = a.assertAcquires(
                 ctx.request(ctx.newLockName()).fixedLease(ctx.lease().dividedBy(2)));
@@ -147,7 +145,7 @@ public abstract class ListenerChecks {
 
     @Test
     @Rule("S6")
-    public final void required_S6_slowListenersOfTheClientDelayNothing(CheckContext ctx) throws Exception {
+    default void required_S6_slowListenersOfTheClientDelayNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         AtomicInteger granted = new AtomicInteger();
         Duration slow = ctx.lease().multipliedBy(2);
@@ -188,7 +186,7 @@ public abstract class ListenerChecks {
 
     @Test
     @Rule("S8")
-    public final void required_S8_listenersHearEachStoryInOrderAndItsEndOnce(CheckContext ctx) throws Exception {
+    default void required_S8_listenersHearEachStoryInOrderAndItsEndOnce(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         EventRecorder notified = new EventRecorder();
@@ -230,7 +228,7 @@ public abstract class ListenerChecks {
     }
 
     /** Records the events of each lock in order, and collapses consecutive renewals. */
-    private static final class EventRecorder implements LockListener {
+    final class EventRecorder implements LockListener {
         private final Map<String, List<String>> eventsByLock = new ConcurrentHashMap<>();
 
         List<String> of(String name) {

@@ -21,16 +21,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a holder detects the loss of its lease in time. */
-public abstract class LossChecks extends ListenerChecks {
-    protected LossChecks() {}
-
+public interface LossChecks {
     private static Duration detectionLimit(CheckContext ctx) {
         return ctx.lease().dividedBy(3).plus(ctx.operationTimeout()).plus(CheckContext.SLACK);
     }
 
     @Test
     @Rule("S3")
-    public final void required_S3_revokedHoldIsLostInTime(CheckContext ctx) throws Exception {
+    default void required_S3_revokedHoldIsLostInTime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
         List<Lease> fixed = new ArrayList<>();
@@ -95,7 +93,7 @@ public abstract class LossChecks extends ListenerChecks {
 
     @Test
     @Rule({"S4", "L3"})
-    public final void required_S4_cutOffHolderKnowsBeforeAnotherIsGranted(CheckContext ctx) throws Exception {
+    default void required_S4_cutOffHolderKnowsBeforeAnotherIsGranted(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         List<Task<Lease>> waiters = new ArrayList<>();
@@ -124,7 +122,7 @@ public abstract class LossChecks extends ListenerChecks {
 
     @Test
     @Rule("S5")
-    public final void required_S5_lossIsToldWhenThePromiseEnds(CheckContext ctx) throws Exception {
+    default void required_S5_lossIsToldWhenThePromiseEnds(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         List<AtomicLong> notifications = new ArrayList<>();
         List<Long> ends = new ArrayList<>();

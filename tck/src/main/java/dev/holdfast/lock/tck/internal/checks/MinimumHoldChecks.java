@@ -1,6 +1,7 @@
 package dev.holdfast.lock.tck.internal.checks;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertEquals;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.CLOCK_RESOLUTION;
 
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
@@ -17,15 +18,11 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks that {@code holdAtLeast} keeps a lock taken for its minimum hold time. */
-public abstract class MinimumHoldChecks extends LeaseTimingChecks {
-    /** Servers count in whole milliseconds. */
-    static final Duration CLOCK_RESOLUTION = Duration.ofMillis(2);
-
-    protected MinimumHoldChecks() {}
+public interface MinimumHoldChecks {
 
     @Test
     @Rule("L11")
-    public final void required_L11_nameStaysTakenForItsLeastTime(CheckContext ctx) throws Exception {
+    default void required_L11_nameStaysTakenForItsLeastTime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
@@ -53,7 +50,7 @@ public abstract class MinimumHoldChecks extends LeaseTimingChecks {
     /** A backend that reuses a server lease from earlier locks must not count the minimum from that lease's start. */
     @Test
     @Rule({"L11", "L12"})
-    public final void required_L11_minimumHoldIsKeptAfterEarlierLocks(CheckContext ctx) throws Exception {
+    default void required_L11_minimumHoldIsKeptAfterEarlierLocks(CheckContext ctx) throws Exception {
         TestClient b = ctx.newClient().warmUp();
         Duration minimum = ctx.lease();
         Duration limit =
@@ -96,7 +93,7 @@ public abstract class MinimumHoldChecks extends LeaseTimingChecks {
 
     @Test
     @Rule("L12")
-    public final void required_L12_closingDoesNotShortenTheLeastTime(CheckContext ctx) throws Exception {
+    default void required_L12_closingDoesNotShortenTheLeastTime(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE,
                 "closing the client frees locks that a session or a connection holds");

@@ -22,11 +22,9 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Checks which strings are valid lock names, and that different names are different locks. */
-public abstract class NamesChecks {
+public interface NamesChecks {
     /** A separate namespace, because an application may be using the names in these checks. */
-    private static final String NAMESPACE_OPTION = "namespace=tck-names";
-
-    protected NamesChecks() {}
+    String NAMESPACE_OPTION = "namespace=tck-names";
 
     /** Returns groups of distinct names that some backend might confuse. */
     private static List<List<String>> confusableNames() {
@@ -66,7 +64,7 @@ public abstract class NamesChecks {
     @Test
     @Exclusive
     @Rule("M1")
-    public final void required_M1_anyStringUpTo1024BytesIsAName(CheckContext ctx) throws Exception {
+    default void required_M1_anyStringUpTo1024BytesIsAName(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient(NAMESPACE_OPTION);
         List<String> names = new ArrayList<>(all());
         names.addAll(HostileNames.all());
@@ -103,7 +101,7 @@ public abstract class NamesChecks {
 
     @Test
     @Rule("M2")
-    public final void required_M2_otherStringsAreRefused(CheckContext ctx) throws Exception {
+    default void required_M2_otherStringsAreRefused(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         Map<String, String> invalid = new LinkedHashMap<>();
         invalid.put("the empty string", "");
@@ -134,7 +132,7 @@ public abstract class NamesChecks {
     @Test
     @Exclusive
     @Rule("M3")
-    public final void required_M3_differentNamesAreDifferentLocks(CheckContext ctx) throws Exception {
+    default void required_M3_differentNamesAreDifferentLocks(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient(NAMESPACE_OPTION);
         TestClient b = ctx.newClient(NAMESPACE_OPTION);
         for (List<String> family : confusableNames()) {
@@ -174,7 +172,7 @@ public abstract class NamesChecks {
 
     @Test
     @Rule("M4")
-    public final void required_M4_namespacesAreApart(CheckContext ctx) throws Exception {
+    default void required_M4_namespacesAreApart(CheckContext ctx) throws Exception {
         List<TestClient> clients = List.of(
                 ctx.newClient(),
                 ctx.newClient("namespace=tck"),

@@ -25,37 +25,35 @@ import org.junit.jupiter.api.Test;
 
 /** Checks safety and resource leaks under a concurrent workload with random, overlapping faults. */
 @Exclusive
-public abstract class NemesisChecks {
+public interface NemesisChecks {
     /** The duration of the random fault check, such as {@code 10m} or {@code 30s}; {@code 0} skips it. */
-    static final String DURATION_PROPERTY = "holdfast.nemesis";
+    String DURATION_PROPERTY = "holdfast.nemesis";
     /** The duration of the leak check under load. */
-    static final String LOAD_PROPERTY = "holdfast.load";
+    String LOAD_PROPERTY = "holdfast.load";
     /** The seed of the fault schedule, as printed by a failed check. */
-    static final String SEED_PROPERTY = "holdfast.seed";
+    String SEED_PROPERTY = "holdfast.seed";
 
-    private static final System.Logger LOGGER = System.getLogger(NemesisChecks.class.getName());
-    private static final int SEEDS_ON_VIRTUAL_TIME = 4;
+    System.Logger LOGGER = System.getLogger(NemesisChecks.class.getName());
+    int SEEDS_ON_VIRTUAL_TIME = 4;
 
     /** Bytes of heap growth allowed for other causes, such as compiled code and this check's event log. */
-    private static final long HEAP_TOLERANCE = 300_000;
+    long HEAP_TOLERANCE = 300_000;
 
-    private static final long HEAP_TOLERANCE_ON_REAL_TIME = 2_000_000;
-    private static final long HEAP_TOLERANCE_PER_GRANT = 100;
+    long HEAP_TOLERANCE_ON_REAL_TIME = 2_000_000;
+    long HEAP_TOLERANCE_PER_GRANT = 100;
 
     /** A connection pool stops growing at its size; a leak adds connections under every load. */
-    private static final int MAX_LOADS = 3;
+    int MAX_LOADS = 3;
 
-    private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
+    Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
 
-    protected NemesisChecks() {}
-
-    public static Duration length(String text) {
+    static Duration length(String text) {
         return text.equals("0") ? Duration.ZERO : Duration.parse("PT" + text);
     }
 
     @Test
     @Rule({"G6", "E1", "E5", "F1", "W2", "X5", "C5"})
-    public final void required_G6_faultsAtRandomBreakNoPromise(CheckContext ctx) throws Exception {
+    default void required_G6_faultsAtRandomBreakNoPromise(CheckContext ctx) throws Exception {
         Duration length =
                 length(System.getProperty(DURATION_PROPERTY, (ctx.isSafetyProfile() ? 5 : ctx.rounds(15, 30)) + "s"));
         ctx.assumeApplicable(!length.isZero(), "-D" + DURATION_PROPERTY + "=0 turns it off");
@@ -75,7 +73,7 @@ public abstract class NemesisChecks {
     @Exclusive(inProcess = true)
     @Classified(Category.LIVENESS)
     @Rule({"G7", "E5", "C5", "C8"})
-    public final void required_G7_loadUnderFaultsLeavesNothingBehind(CheckContext ctx) throws Exception {
+    default void required_G7_loadUnderFaultsLeavesNothingBehind(CheckContext ctx) throws Exception {
         boolean isVirtual = ctx.clock().isVirtual();
         Duration length = length(System.getProperty(LOAD_PROPERTY, (isVirtual ? 10 : ctx.rounds(0, 60)) + "s"));
         ctx.assumeApplicable(

@@ -33,10 +33,8 @@ import org.junit.jupiter.api.Test;
 
 /** Checks the temporary loss of a minority or a majority of the servers while a lock has a holder and waiters. */
 @Exclusive
-public abstract class NodeLossChecks {
-    private static final Duration RETRY_DELAY = Duration.ofMillis(50);
-
-    protected NodeLossChecks() {}
+public interface NodeLossChecks {
+    Duration RETRY_DELAY = Duration.ofMillis(50);
 
     private static List<ServerNode> cluster(CheckContext ctx, Fault fault) throws Exception {
         List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
@@ -56,7 +54,7 @@ public abstract class NodeLossChecks {
 
     @Test
     @Rule({"G4", "G1", "G3"})
-    public final void required_G4_minorityIsLostWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
+    default void required_G4_minorityIsLostWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
         for (List<ServerNode> minority : minorities(ctx, Fault.NODE_LOSS)) {
             assertProgressDuring(ctx, new NodeLoss(ctx.clock(), minority));
         }
@@ -64,7 +62,7 @@ public abstract class NodeLossChecks {
 
     @Test
     @Rule({"G4", "G1", "G3"})
-    public final void required_G4_minorityIsCutOffWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
+    default void required_G4_minorityIsCutOffWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
         for (List<ServerNode> minority : minorities(ctx, Fault.NODE_PARTITION)) {
             assertProgressDuring(ctx, new NodePartition(minority));
         }
@@ -97,7 +95,7 @@ public abstract class NodeLossChecks {
 
     @Test
     @Rule({"G4", "G1", "G2"})
-    public final void required_G4_pausedMinorityReturnsAndGrantsNothing(CheckContext ctx) throws Exception {
+    default void required_G4_pausedMinorityReturnsAndGrantsNothing(CheckContext ctx) throws Exception {
         for (List<ServerNode> minority : minorities(ctx, Fault.NODE_LOSS)) {
             TestClient a = ctx.newClient();
             TestClient b = ctx.newClient();
@@ -131,7 +129,7 @@ public abstract class NodeLossChecks {
 
     @Test
     @Rule({"G5", "X1", "G1"})
-    public final void required_G5_majorityIsLostAndNobodyIsGranted(CheckContext ctx) throws Exception {
+    default void required_G5_majorityIsLostAndNobodyIsGranted(CheckContext ctx) throws Exception {
         List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
         TestClient a = ctx.newClient("operation-timeout=2s");
         TestClient b = ctx.newClient();

@@ -26,9 +26,7 @@ import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Checks reentrancy, owners and the uniqueness of owner IDs. */
-public abstract class ReentrancyChecks {
-    protected ReentrancyChecks() {}
-
+public interface ReentrancyChecks {
     private static void assumeReentrant(CheckContext ctx) {
         ctx.assumeDeclared(ctx.effective().reentrancy() == Reentrancy.PER_OWNER, "reentrancy PER_OWNER");
     }
@@ -54,7 +52,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule({"O1", "F2"})
-    public final void required_O1_sameOwnerNests(CheckContext ctx) throws Exception {
+    default void required_O1_sameOwnerNests(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -73,7 +71,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O1")
-    public final void required_O1_nestingAsksNoServer(CheckContext ctx) throws Exception {
+    default void required_O1_nestingAsksNoServer(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName()).reentrant();
@@ -86,7 +84,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O2")
-    public final void required_O2_lastReleaseFrees(CheckContext ctx) throws Exception {
+    default void required_O2_lastReleaseFrees(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -110,7 +108,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O3")
-    public final void required_O3_withoutAskingNothingNests(CheckContext ctx) throws Exception {
+    default void required_O3_withoutAskingNothingNests(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         for (List<Boolean> isReentrant : List.of(List.of(false, false), List.of(true, false), List.of(false, true))) {
             String x = ctx.newLockName();
@@ -126,7 +124,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O4")
-    public final void required_O4_anotherOwnerDoesNotNest(CheckContext ctx) throws Exception {
+    default void required_O4_anotherOwnerDoesNotNest(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -147,7 +145,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O5")
-    public final void required_O5_nothingNestsInALeaseThatIsNotHeld(CheckContext ctx) throws Exception {
+    default void required_O5_nothingNestsInALeaseThatIsNotHeld(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         LockRequest request = ctx.request(ctx.newLockName()).reentrant();
@@ -164,7 +162,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule({"O5", "E1"})
-    public final void required_O5_nestingAtTheEndOfALeaseMakesNoSecondHolder(CheckContext ctx) throws Exception {
+    default void required_O5_nestingAtTheEndOfALeaseMakesNoSecondHolder(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -201,7 +199,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O6")
-    public final void required_O6_nothingNestsIfNotOffered(CheckContext ctx) throws Exception {
+    default void required_O6_nothingNestsIfNotOffered(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.effective().reentrancy() == Reentrancy.NONE, "reentrancy is PER_OWNER, see O1 to O5");
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -218,7 +216,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule({"O7", "W4"})
-    public final void required_O7_selfDeadlockExplainsItself(CheckContext ctx) throws Exception {
+    default void required_O7_selfDeadlockExplainsItself(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
@@ -245,7 +243,7 @@ public abstract class ReentrancyChecks {
 
     @Test
     @Rule("O8")
-    public final void required_O8_everyAcquisitionHasItsOwnId(CheckContext ctx) throws Exception {
+    default void required_O8_everyAcquisitionHasItsOwnId(CheckContext ctx) throws Exception {
         Set<String> ids = Collections.synchronizedSet(new HashSet<>());
         List<Task<Object>> tasks = new ArrayList<>();
         int rounds = ctx.rounds(25, 500);

@@ -23,12 +23,10 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** Checks releases that are timely, late, repeated, interrupted or unconfirmed. */
-public abstract class ReleaseChecks extends RevocationChecks {
-    protected ReleaseChecks() {}
-
+public interface ReleaseChecks {
     @Test
     @Rule({"R1", "R2"})
-    public final void required_R1_releaseFreesOnlyItsOwnAcquisition(CheckContext ctx) throws Exception {
+    default void required_R1_releaseFreesOnlyItsOwnAcquisition(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -45,7 +43,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule({"R1", "R3"})
-    public final void required_R1_marksAreOfTheAcquisitionAndNotOfTheClient(CheckContext ctx) throws Exception {
+    default void required_R1_marksAreOfTheAcquisitionAndNotOfTheClient(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();
@@ -82,7 +80,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R2")
-    public final void required_R2_repeatedReleaseChangesNothing(CheckContext ctx) throws Exception {
+    default void required_R2_repeatedReleaseChangesNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -99,7 +97,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule({"R2", "R3"})
-    public final void required_R2_resentReleaseHurtsNobody(CheckContext ctx) throws Exception {
+    default void required_R2_resentReleaseHurtsNobody(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -119,7 +117,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R3")
-    public final void required_R3_lostAnswerIsUnknownAndTheNameIsFree(CheckContext ctx) throws Exception {
+    default void required_R3_lostAnswerIsUnknownAndTheNameIsFree(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -134,7 +132,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R3")
-    public final void required_R3_unansweredReleaseIsRepeated(CheckContext ctx) throws Exception {
+    default void required_R3_unansweredReleaseIsRepeated(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -156,7 +154,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule({"R4", "R3"})
-    public final void required_R4_closeThrowsNothingAndTheBodysExceptionWins(CheckContext ctx) throws Exception {
+    default void required_R4_closeThrowsNothingAndTheBodysExceptionWins(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x).fixedLease(ctx.lease().dividedBy(4)));
@@ -200,7 +198,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R5")
-    public final void required_R5_releaseWorksOnAnInterruptedThread(CheckContext ctx) throws Exception {
+    default void required_R5_releaseWorksOnAnInterruptedThread(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         ctx.startTask("an interrupted holder", () -> {
@@ -219,7 +217,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R5")
-    public final void required_R5_interruptDuringAReleaseDoesNotStopIt(CheckContext ctx) throws Exception {
+    default void required_R5_interruptDuringAReleaseDoesNotStopIt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         Duration oneWay = Duration.ofMillis(25);
@@ -253,7 +251,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule({"R6", "R3"})
-    public final void required_R6_sameClientCanAcquireAfterAFailedRelease(CheckContext ctx) throws Exception {
+    default void required_R6_sameClientCanAcquireAfterAFailedRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
@@ -268,7 +266,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R6")
-    public final void required_R6_sameClientCanAcquireAfterALoss(CheckContext ctx) throws Exception {
+    default void required_R6_sameClientCanAcquireAfterALoss(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         for (boolean releasedFirst : List.of(false, true)) {
             String x = ctx.newLockName();
@@ -291,7 +289,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R7")
-    public final void required_R7_anyThreadCanRelease(CheckContext ctx) throws Exception {
+    default void required_R7_anyThreadCanRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         for (String x : ctx.newLockNames(3)) {
@@ -309,7 +307,7 @@ public abstract class ReleaseChecks extends RevocationChecks {
 
     @Test
     @Rule("R8")
-    public final void required_R8_runTellsALossUnlessItsBodyThrew(CheckContext ctx) throws Exception {
+    default void required_R8_runTellsALossUnlessItsBodyThrew(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         IOException own = new IOException("the body's own");
         for (boolean fails : List.of(false, true)) {

@@ -24,14 +24,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Checks that renewals keep a lease valid, and that they stop when they must. */
-public abstract class RenewalChecks {
-    private static final int CONCURRENT_HOLDERS = 12;
-
-    protected RenewalChecks() {}
+public interface RenewalChecks {
+    int CONCURRENT_HOLDERS = 12;
 
     @Test
     @Rule({"N1", "E1"})
-    public final void required_N1_renewedLeaseIsKept(CheckContext ctx) throws Exception {
+    default void required_N1_renewedLeaseIsKept(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
@@ -57,7 +55,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N2")
-    public final void required_N2_unansweredRenewalsProlongNothing(CheckContext ctx) throws Exception {
+    default void required_N2_unansweredRenewalsProlongNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         List<LeaseLoss> notifications = new CopyOnWriteArrayList<>();
@@ -82,7 +80,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N3")
-    public final void required_N3_shortOutageCostsNothing(CheckContext ctx) throws Exception {
+    default void required_N3_shortOutageCostsNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         List<Lease> leases = new ArrayList<>();
         List<LeaseLoss> losses = new CopyOnWriteArrayList<>();
@@ -111,7 +109,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule({"N4", "S3"})
-    public final void required_N4_firstRefusalEndsRenewal(CheckContext ctx) throws Exception {
+    default void required_N4_firstRefusalEndsRenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -133,7 +131,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N4")
-    public final void required_N4_refusedRenewalProlongsNobody(CheckContext ctx) throws Exception {
+    default void required_N4_refusedRenewalProlongsNobody(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient().warmUp();
         TestClient c = ctx.newClient();
@@ -154,7 +152,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N5")
-    public final void required_N5_noRenewalAfterRelease(CheckContext ctx) throws Exception {
+    default void required_N5_noRenewalAfterRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         for (int round = 0; round < ctx.rounds(1, 16); round++) {
             // Spread the releases around the time of the first renewal.
@@ -164,7 +162,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N5")
-    public final void required_N5_releaseDuringARenewalIsTheEndOfIt(CheckContext ctx) throws Exception {
+    default void required_N5_releaseDuringARenewalIsTheEndOfIt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         // A renewal is in flight for twice the one-way latency.
         Duration oneWay = ctx.lease().dividedBy(15);
@@ -228,7 +226,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N5")
-    public final void required_N5_lateRenewalBringsNothingBack(CheckContext ctx) throws Exception {
+    default void required_N5_lateRenewalBringsNothingBack(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -244,7 +242,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule("N6")
-    public final void required_N6_hangingRenewalDelaysNoOther(CheckContext ctx) throws Exception {
+    default void required_N6_hangingRenewalDelaysNoOther(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE || !ctx.harness().holdsShareConnections(),
                 "locks that share a session or connection are lost together");
@@ -275,7 +273,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule({"N4", "E1", "S4"})
-    public final void required_N4_prolongingAtTheEdgeOfALeaseIsOneStep(CheckContext ctx) throws Exception {
+    default void required_N4_prolongingAtTheEdgeOfALeaseIsOneStep(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         // B polls heavily, which may slow the servers; this check is about ownership, not speed.
         TestClient b = ctx.newClient("operation-timeout=2s").warmUp();
@@ -343,7 +341,7 @@ public abstract class RenewalChecks {
 
     @Test
     @Rule({"N6", "S5"})
-    public final void required_N6_hangingRenewalsDelayNoLossSignal(CheckContext ctx) throws Exception {
+    default void required_N6_hangingRenewalsDelayNoLossSignal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=5s", "close-timeout=0s").warmUp();
         List<Long> notifications = new CopyOnWriteArrayList<>();
         List<Lease> leases = new ArrayList<>();

@@ -23,15 +23,13 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a client does not leak or pin threads, connections, memory or server entries. */
-public abstract class ResourceChecks {
-    private static final int CALLERS = 20;
-
-    protected ResourceChecks() {}
+public interface ResourceChecks {
+    int CALLERS = 20;
 
     @Test
     @Exclusive(inProcess = true)
     @Rule({"C5", "P5"})
-    public final void required_C5_noThreadIsLeft(CheckContext ctx) throws Exception {
+    default void required_C5_noThreadIsLeft(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "on virtual time, the test clock owns the threads");
         // Start the threads that all clients share. Close this client, because its periodic probe could start another.
         TestClient first = ctx.newClient();
@@ -73,7 +71,7 @@ public abstract class ResourceChecks {
 
     @Test
     @Rule({"P5", "R7", "W5"})
-    public final void required_P5_virtualThreadsWaitWithoutKeepingTheirCarriers(CheckContext ctx) throws Exception {
+    default void required_P5_virtualThreadsWaitWithoutKeepingTheirCarriers(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "virtual threads need real time");
         int version = Runtime.version().feature();
         ctx.assumeApplicable(version >= 21, "Java " + version + " has no virtual threads");
@@ -122,7 +120,7 @@ public abstract class ResourceChecks {
     @Test
     @Exclusive
     @Rule("C5")
-    public final void required_C5_nothingIsLeftAtTheServers(CheckContext ctx) throws Exception {
+    default void required_C5_nothingIsLeftAtTheServers(CheckContext ctx) throws Exception {
         long before = ctx.servers().countEntries();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -150,7 +148,7 @@ public abstract class ResourceChecks {
 
     @Test
     @Rule("C5")
-    public final void required_C5_noConnectionIsLeft(CheckContext ctx) throws Exception {
+    default void required_C5_noConnectionIsLeft(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         int open = a.route().connections();
         exercise(ctx, a);
@@ -168,7 +166,7 @@ public abstract class ResourceChecks {
     @Test
     @Exclusive(inProcess = true)
     @Rule("C7")
-    public final void required_C7_libraryThreadsAreDaemons(CheckContext ctx) throws Exception {
+    default void required_C7_libraryThreadsAreDaemons(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "on virtual time, the test clock owns the threads");
         Set<Thread> before = Thread.getAllStackTraces().keySet();
         TestClient a = ctx.newClient();
@@ -193,7 +191,7 @@ public abstract class ResourceChecks {
     @Test
     @Exclusive
     @Rule("C8")
-    public final void required_C8_idleNamesCostNoServerMemory(CheckContext ctx) throws Exception {
+    default void required_C8_idleNamesCostNoServerMemory(CheckContext ctx) throws Exception {
         long before = ctx.servers().countEntries();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -223,7 +221,7 @@ public abstract class ResourceChecks {
     @Test
     @Exclusive(inProcess = true)
     @Rule("C8")
-    public final void required_C8_idleNamesCostNoClientMemory(CheckContext ctx) throws Exception {
+    default void required_C8_idleNamesCostNoClientMemory(CheckContext ctx) throws Exception {
         LockClient locks = ctx.newClient().lockClient();
         int names = ctx.rounds(500, 3_000);
         String tail = "-".repeat(990);

@@ -26,12 +26,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks that {@code revoke} frees the given holder's lock for good, and affects no other holder. */
-public abstract class RevocationChecks {
-    protected RevocationChecks() {}
-
+public interface RevocationChecks {
     @Test
     @Rule("R9")
-    public final void required_R9_revocationTakesTheNameFromThatHolderOnly(CheckContext ctx) throws Exception {
+    default void required_R9_revocationTakesTheNameFromThatHolderOnly(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         TestClient c = ctx.newClient();
@@ -60,7 +58,7 @@ public abstract class RevocationChecks {
 
     @Test
     @Rule("R9")
-    public final void required_R9_revokingAReleasedLeaseSparesTheNextHolder(CheckContext ctx) throws Exception {
+    default void required_R9_revokingAReleasedLeaseSparesTheNextHolder(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
@@ -88,7 +86,7 @@ public abstract class RevocationChecks {
 
     @Test
     @Rule({"R9", "N4"})
-    public final void required_R9_renewalDoesNotUndoARevocation(CheckContext ctx) throws Exception {
+    default void required_R9_renewalDoesNotUndoARevocation(CheckContext ctx) throws Exception {
         TestClient b = ctx.newClient().warmUp();
         int rounds = ctx.rounds(2, 6);
         for (int i = 0; i < rounds; i++) {
@@ -113,7 +111,7 @@ public abstract class RevocationChecks {
 
     @Test
     @Rule("R9")
-    public final void required_R9_revocationFreesOnlyTheListedLocks(CheckContext ctx) throws Exception {
+    default void required_R9_revocationFreesOnlyTheListedLocks(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         Route route = ctx.newRoute();
         BackendRecorder provider = new BackendRecorder(route.provider());
@@ -152,7 +150,7 @@ public abstract class RevocationChecks {
     }
 
     /** Delegates to a provider and records the class of the backend that it opens. */
-    private static final class BackendRecorder implements LockProvider {
+    final class BackendRecorder implements LockProvider {
         private final LockProvider provider;
         private volatile Class<?> backendClass = Inspection.class;
 

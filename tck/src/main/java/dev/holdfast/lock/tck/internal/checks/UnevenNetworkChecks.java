@@ -17,18 +17,16 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Checks progress when latencies differ between clients or servers, or only some connections work. */
-public abstract class UnevenNetworkChecks {
-    private static final Duration FAR = Duration.ofMillis(10);
-    private static final Duration WORK = Duration.ofMillis(20);
-    private static final int MAX_OVERTAKES = 50;
-    private static final Duration RECONNECT_LIMIT = Duration.ofSeconds(10);
-
-    protected UnevenNetworkChecks() {}
+public interface UnevenNetworkChecks {
+    Duration FAR = Duration.ofMillis(10);
+    Duration WORK = Duration.ofMillis(20);
+    int MAX_OVERTAKES = 50;
+    Duration RECONNECT_LIMIT = Duration.ofSeconds(10);
 
     /** A near server announces the release while the lock is still held on the far ones. */
     @Test
     @Rule("W5")
-    public final void required_W5_waiterIsWokenWhenServersAreUnequallyFar(CheckContext ctx) throws Exception {
+    default void required_W5_waiterIsWokenWhenServersAreUnequallyFar(CheckContext ctx) throws Exception {
         int nodes = ctx.harness().nodes().size();
         ctx.assumeApplicable(nodes > 1, "unequal latency between servers needs at least two");
         TestClient a = Clients.connected(ctx, Clients.LONG_TIMEOUT);
@@ -58,7 +56,7 @@ public abstract class UnevenNetworkChecks {
 
     @Test
     @Rule("W12")
-    public final void required_W12_distantWaiterIsNotStarvedByANearClient(CheckContext ctx) throws Exception {
+    default void required_W12_distantWaiterIsNotStarvedByANearClient(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().fairness() == Fairness.FIFO || ctx.harness().preventsStarvation(),
                 "freedom from starvation");
@@ -90,7 +88,7 @@ public abstract class UnevenNetworkChecks {
     /** Uses long sessions, because a client library may derive its read timeout from the session timeout. */
     @Test
     @Rule({"X6", "X2"})
-    public final void required_X6_silentlyDroppedConnectionIsReplaced(CheckContext ctx) throws Exception {
+    default void required_X6_silentlyDroppedConnectionIsReplaced(CheckContext ctx) throws Exception {
         TestClient a = Clients.connected(ctx, ctx.harness().lasting().toArray(String[]::new));
         a.route().dropConnections();
         ctx.log("A's connections are dropped silently");

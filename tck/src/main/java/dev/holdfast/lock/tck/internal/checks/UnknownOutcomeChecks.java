@@ -2,11 +2,10 @@ package dev.holdfast.lock.tck.internal.checks;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.CLEANUP_LIMIT;
 
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
@@ -17,28 +16,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Checks the recovery from acquire requests whose outcome the client does not know. */
-public abstract class UnknownOutcomeChecks {
-    /** The time allowed for background work that is due as soon as an outage ends. */
-    static final Duration CLEANUP_LIMIT = Duration.ofSeconds(2);
-
-    protected UnknownOutcomeChecks() {}
-
-    static LockUnavailableException assertUnavailable(TestClient client, LockRequest request, String reason)
-            throws InterruptedException {
-        try {
-            Optional<Lease> lease = client.tryAcquire(request);
-            throw failure(
-                    "%s tried to acquire %s and the result was %s, although %s",
-                    client,
-                    request.name(),
-                    lease.isPresent() ? "a grant: " + Describe.lease(lease.get()) : "busy",
-                    reason);
-        } catch (LockUnavailableException e) {
-            return e;
-        } catch (LockException e) {
-            throw failure("%s got %s instead of LockUnavailableException, although %s", client, e, reason);
-        }
-    }
+public interface UnknownOutcomeChecks {
 
     private static Lease acquireWithLostResponse(CheckContext ctx, TestClient a, LockRequest request)
             throws InterruptedException {
@@ -51,7 +29,7 @@ public abstract class UnknownOutcomeChecks {
 
     @Test
     @Rule({"X2", "P3"})
-    public final void required_P3_repeatedAttemptFindsItsOwnMark(CheckContext ctx) throws Exception {
+    default void required_P3_repeatedAttemptFindsItsOwnMark(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -65,7 +43,7 @@ public abstract class UnknownOutcomeChecks {
     /** The retry finds a lock that the first request created earlier, and must restart its lease. */
     @Test
     @Rule({"L1", "P3"})
-    public final void required_P3_repeatedAttemptHasAWholeLease(CheckContext ctx) throws Exception {
+    default void required_P3_repeatedAttemptHasAWholeLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -84,12 +62,12 @@ public abstract class UnknownOutcomeChecks {
 
     @Test
     @Rule({"X3", "P4"})
-    public final void required_X3_unclearAcquireHoldsNothing(CheckContext ctx) throws Exception {
+    default void required_X3_unclearAcquireHoldsNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         a.dropNextReply();
-        assertUnavailable(a, ctx.requestWithDefaultLease(x), "the response to its only request was lost");
+        a.assertUnavailable(ctx.requestWithDefaultLease(x), "the response to its only request was lost");
         Lease next =
                 b.assertAcquiresWithin(CLEANUP_LIMIT, ctx.request(x), "A must undo a request whose outcome is unknown");
         // Meanwhile A keeps releasing, in case its request is still in flight.
@@ -103,7 +81,7 @@ public abstract class UnknownOutcomeChecks {
 
     @Test
     @Rule({"X3", "W6"})
-    public final void required_X3_interruptedRequestHoldsNothing(CheckContext ctx) throws Exception {
+    default void required_X3_interruptedRequestHoldsNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         // Interrupt before, during and after the server executes the request. The full profile tries more instants.
@@ -130,12 +108,12 @@ public abstract class UnknownOutcomeChecks {
 
     @Test
     @Rule({"X4", "X3", "P4"})
-    public final void required_X4_lateRequestHoldsNothingForLong(CheckContext ctx) throws Exception {
+    default void required_X4_lateRequestHoldsNothingForLong(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         a.delayNextRequest();
-        assertUnavailable(a, ctx.requestWithTripleLease(x), "its only request was delayed");
+        a.assertUnavailable(ctx.requestWithTripleLease(x), "its only request was delayed");
         a.deliverDelayed();
         long delivered = ctx.now();
         // The late request may or may not beat B. Either way its lock must be gone soon.
@@ -154,12 +132,12 @@ public abstract class UnknownOutcomeChecks {
 
     @Test
     @Rule({"X4", "X3"})
-    public final void required_X4_lateRequestIsUndoneInTheBackground(CheckContext ctx) throws Exception {
+    default void required_X4_lateRequestIsUndoneInTheBackground(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         a.delayNextRequest();
-        assertUnavailable(a, ctx.requestWithDefaultLease(x), "its only request was delayed");
+        a.assertUnavailable(ctx.requestWithDefaultLease(x), "its only request was delayed");
         // By now a cleanup release has succeeded, which proves nothing about a request that is still in flight.
         ctx.sleep(Duration.ofMillis(700));
         a.deliverDelayed();

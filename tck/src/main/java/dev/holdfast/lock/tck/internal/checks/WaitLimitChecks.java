@@ -2,10 +2,12 @@ package dev.holdfast.lock.tck.internal.checks;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.LONG_WAIT;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
@@ -18,14 +20,26 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a wait ends at its limit, and how a busy lock is reported. */
-public abstract class WaitLimitChecks extends ShortWaitChecks {
-    static final Duration LONG_WAIT = Duration.ofSeconds(30);
-
-    protected WaitLimitChecks() {}
+public interface WaitLimitChecks {
+    @Test
+    @Rule("W1")
+    default void required_W1_shortWaitGetsAFreeLock(CheckContext ctx) throws Exception {
+        TestClient a = ctx.newClient().warmUp();
+        a.addLatency(Duration.ofMillis(50));
+        try {
+            if (a.tryAcquire(ctx.request(ctx.newLockName()).waitUpTo(Duration.ofMillis(5)))
+                    .isEmpty()) {
+                throw failure("a wait shorter than the round trip reported a free lock as busy");
+            }
+        } catch (LockUnavailableException e) {
+            throw failure("a wait shorter than the round trip failed on a free lock: %s", e);
+        }
+        a.heal();
+    }
 
     @Test
     @Rule("W1")
-    public final void required_W1_zeroWaitMakesOneAttempt(CheckContext ctx) throws Exception {
+    default void required_W1_zeroWaitMakesOneAttempt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -40,7 +54,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
 
     @Test
     @Rule("W1")
-    public final void required_W1_latencyDoesNotCountAgainstZeroWait(CheckContext ctx) throws Exception {
+    default void required_W1_latencyDoesNotCountAgainstZeroWait(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         a.addLatency(Duration.ofMillis(50));
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()).waitUpTo(Duration.ZERO));
@@ -50,7 +64,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
 
     @Test
     @Rule("W2")
-    public final void required_W2_busyNotBeforeTheLimitAndSoonAfter(CheckContext ctx) throws Exception {
+    default void required_W2_busyNotBeforeTheLimitAndSoonAfter(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
@@ -105,7 +119,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
 
     @Test
     @Rule("W2")
-    public final void required_W2_waitersInOneClientEachKeepTheirLimit(CheckContext ctx) throws Exception {
+    default void required_W2_waitersInOneClientEachKeepTheirLimit(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
@@ -124,7 +138,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
     /** The wait limit may fall during a request or long after the last response; both cases must end as busy. */
     @Test
     @Rule({"W2", "X1"})
-    public final void required_W2_slowNetworkIsNotSilence(CheckContext ctx) throws Exception {
+    default void required_W2_slowNetworkIsNotSilence(CheckContext ctx) throws Exception {
         int waits = ctx.clock().isVirtual() ? 48 : 12;
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient("operation-timeout=2s").warmUp();
@@ -177,7 +191,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
     /** A missing response must not extend a wait past its limit, whether the client or the server does the waiting. */
     @Test
     @Rule("W2")
-    public final void required_W2_waitsEndInTimeAlthoughServersFallSilent(CheckContext ctx) throws Exception {
+    default void required_W2_waitsEndInTimeAlthoughServersFallSilent(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient partitioned = ctx.newClient().warmUp();
         TestClient delayed = ctx.newClient().warmUp();
@@ -211,7 +225,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
 
     @Test
     @Rule({"W3", "L5"})
-    public final void required_W3_negativeWaitIsRefused(CheckContext ctx) throws Exception {
+    default void required_W3_negativeWaitIsRefused(CheckContext ctx) throws Exception {
         LockRequest request = ctx.request(ctx.newLockName());
         for (Duration wait : List.of(Duration.ofNanos(-1), Duration.ofSeconds(-5))) {
             try {
@@ -224,7 +238,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
 
     @Test
     @Rule("W4")
-    public final void required_W4_acquireReportsBusyAsTimeout(CheckContext ctx) throws Exception {
+    default void required_W4_acquireReportsBusyAsTimeout(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
@@ -241,7 +255,7 @@ public abstract class WaitLimitChecks extends ShortWaitChecks {
 
     @Test
     @Rule("W10")
-    public final void required_W10_oppositeOrderEndsWithinTheLimits(CheckContext ctx) throws Exception {
+    default void required_W10_oppositeOrderEndsWithinTheLimits(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();

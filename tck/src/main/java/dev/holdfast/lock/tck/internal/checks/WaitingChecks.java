@@ -2,6 +2,7 @@ package dev.holdfast.lock.tck.internal.checks;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertEquals;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
+import static dev.holdfast.lock.tck.internal.fixture.CheckContext.LONG_WAIT;
 
 import dev.holdfast.lock.Fairness;
 import dev.holdfast.lock.Lease;
@@ -23,12 +24,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Checks that waiters are woken promptly, in the declared order, and are not starved. */
-public abstract class WaitingChecks extends InterruptChecks {
-    protected WaitingChecks() {}
-
+public interface WaitingChecks {
     @Test
     @Rule("W5")
-    public final void required_W5_grantedSoonAfterRelease(CheckContext ctx) throws Exception {
+    default void required_W5_grantedSoonAfterRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -51,7 +50,7 @@ public abstract class WaitingChecks extends InterruptChecks {
 
     @Test
     @Rule({"W5", "L8"})
-    public final void required_W5_grantedSoonAfterTheLeaseEnds(CheckContext ctx) throws Exception {
+    default void required_W5_grantedSoonAfterTheLeaseEnds(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -81,7 +80,7 @@ public abstract class WaitingChecks extends InterruptChecks {
 
     @Test
     @Rule("W8")
-    public final void required_W8_waiterThatGivesUpDoesNotBlockThoseBehind(CheckContext ctx) throws Exception {
+    default void required_W8_waiterThatGivesUpDoesNotBlockThoseBehind(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient quitting = ctx.newClient();
         TestClient both = ctx.newClient();
@@ -130,7 +129,7 @@ public abstract class WaitingChecks extends InterruptChecks {
 
     @Test
     @Rule("W9")
-    public final void required_W9_servedInOrderOfArrival(CheckContext ctx) throws Exception {
+    default void required_W9_servedInOrderOfArrival(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(ctx.effective().fairness() == Fairness.FIFO, "fairness FIFO");
         String x = ctx.newLockName();
         TestClient holder = ctx.newClient();
@@ -176,7 +175,7 @@ public abstract class WaitingChecks extends InterruptChecks {
 
     @Test
     @Rule("W11")
-    public final void required_W11_busyClientLeavesOthersTheirTurn(CheckContext ctx) throws Exception {
+    default void required_W11_busyClientLeavesOthersTheirTurn(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(ctx.effective().waiting() == Waiting.NOTIFIED, "waiting NOTIFIED");
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();

@@ -25,9 +25,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a client's wall clock has no effect on its locks. */
-public abstract class WallClockChecks {
-
-    protected WallClockChecks() {}
+public interface WallClockChecks {
 
     /** Creates an adjustable wall clock for a process that is started with its environment. */
     private static WallClock wallClock(CheckContext ctx) throws Exception {
@@ -62,7 +60,7 @@ public abstract class WallClockChecks {
 
     @Test
     @Rule({"E5", "F1", "L2"})
-    public final void required_E5_wallClocksThatDifferDoNotMatter(CheckContext ctx) throws Exception {
+    default void required_E5_wallClocksThatDifferDoNotMatter(CheckContext ctx) throws Exception {
         History history = new History();
         String x = ctx.newLockName();
         int rounds = ctx.rounds(40, 500);
@@ -87,7 +85,7 @@ public abstract class WallClockChecks {
 
     @Test
     @Rule({"L2", "N1", "W2", "W5"})
-    public final void required_L2_jumpsOfTheWallClockChangeNothing(CheckContext ctx) throws Exception {
+    default void required_L2_jumpsOfTheWallClockChangeNothing(CheckContext ctx) throws Exception {
         WallClock clock = wallClock(ctx);
         TakerProcess process = Processes.start(ctx, "P", new History(), clock.environment());
         TestClient a = ctx.newClient();
