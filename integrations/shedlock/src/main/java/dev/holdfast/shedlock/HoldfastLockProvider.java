@@ -22,6 +22,8 @@ import net.javacrumbs.shedlock.core.SimpleLock;
  * Times count from the grant on the monotonic clock. This class is thread-safe.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
+    private static final System.Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
+
     private final LockClient client;
     private final ScheduledThreadPoolExecutor timer;
 
@@ -40,6 +42,10 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
+        if (!timer.getQueue().isEmpty()) {
+            // The timer's thread dies if the heap is full while it waits, and this lock may depend on one of its tasks.
+            timer.prestartCoreThread();
+        }
         LockRequest request = LockRequest.of(configuration.getName());
         if (!configuration.getLockAtLeastFor().isZero()) {
             request = request.holdAtLeast(configuration.getLockAtLeastFor());
@@ -66,11 +72,22 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             this.expiry = timer.schedule(
                     () -> {
                         if (ended.compareAndSet(false, true)) {
-                            lease.close();
+                            releaseUnderRunningTask();
                         }
                     },
                     TimeUnit.NANOSECONDS.convert(configuration.getLockAtMostFor()),
                     TimeUnit.NANOSECONDS);
+        }
+
+        private void releaseUnderRunningTask() {
+            try {
+                LOG.log(
+                        System.Logger.Level.WARNING,
+                        "The task of " + lease + " did not unlock within lockAtMostFor; releasing its lock now, so"
+                                + " another instance may start the task. Raise lockAtMostFor");
+            } finally {
+                lease.close();
+            }
         }
 
         /** Stops the expiry timer, and returns false if it has fired. */
