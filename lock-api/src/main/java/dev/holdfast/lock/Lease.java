@@ -3,6 +3,7 @@ package dev.holdfast.lock;
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.LeaseHandle;
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
@@ -16,8 +17,9 @@ import java.util.function.Consumer;
  * {@link LockGuarantees#exclusion()} lists. A lease cannot stop a paused holder from writing late: pass {@link #token()}
  * to the resource, and have the resource reject older tokens.
  *
- * <p><b>Keep a reference</b> for as long as you need the lock. A lease that is garbage-collected without a release is
- * logged, and its lock is released within a third of the lease.
+ * <p><b>Close the lease, or listen for its loss.</b> A lease that has no {@linkplain #onLost loss listener} and is
+ * garbage-collected without a release is logged, and its lock is released within a third of the lease. A local variable
+ * that is never read again does not keep a lease reachable; try-with-resources does.
  */
 public final class Lease implements AutoCloseable {
     private final LeaseHandle handle;
@@ -92,10 +94,9 @@ public final class Lease implements AutoCloseable {
      * @throws LeaseLostException if the lease is lost or released
      */
     public void ensureHeld() {
-        LeaseState state = state();
-        if (state != LeaseState.HELD) {
-            throw new LeaseLostException("Lock " + Names.quoted(name()) + " is not held: "
-                    + (state == LeaseState.LOST ? handle.lossDetail() : "it was released"));
+        if (!isHeld()) {
+            throw new LeaseLostException(
+                    "Lock " + Names.quoted(name()) + " is not held: " + handle.lossDetail("it was released"));
         }
     }
 
@@ -134,13 +135,18 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Calls the listener once if the lease is lost: within 250 ms of the expiry, or at once if the lease is lost already.
-     * The listener is never called after a release.
+     * Closing the client counts as a loss. The listener is never called after the holder has released the lease. A lease
+     * with a listener is renewed until it is released, even if the application keeps no reference to it.
      *
      * <p>The listener runs on a background thread and may block without delaying other listeners, renewals or leases.
      * An exception from it is logged.
      */
     public void onLost(Consumer<? super LeaseLoss> listener) {
-        handle.onLost(listener);
+        try {
+            handle.onLost(listener);
+        } finally {
+            Reference.reachabilityFence(this);
+        }
     }
 
     /**

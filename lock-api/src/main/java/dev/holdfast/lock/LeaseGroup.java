@@ -1,6 +1,7 @@
 package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Names;
+import dev.holdfast.lock.internal.engine.GroupAcquirer;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -12,8 +13,10 @@ import java.util.function.Consumer;
  */
 public final class LeaseGroup implements AutoCloseable {
     private final List<Lease> leases;
+    private final GroupAcquirer groups;
 
-    LeaseGroup(List<Lease> leases) {
+    LeaseGroup(List<Lease> leases, GroupAcquirer groups) {
+        this.groups = groups;
         this.leases = List.copyOf(leases);
     }
 
@@ -58,12 +61,13 @@ public final class LeaseGroup implements AutoCloseable {
         }));
     }
 
-    /** Releases all locks, in reverse order. This method is idempotent and does not throw for a lost lease. */
+    /**
+     * Releases all locks concurrently. Blocks for at most the operation timeout, or twice that for a single lock, and
+     * leaves unconfirmed releases to the background. This method is idempotent and does not throw for a lost lease.
+     */
     @Override
     public void close() {
-        for (int i = leases.size() - 1; i >= 0; i--) {
-            leases.get(i).close();
-        }
+        groups.release(leases);
     }
 
     @Override

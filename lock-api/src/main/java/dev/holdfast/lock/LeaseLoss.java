@@ -17,7 +17,7 @@ public record LeaseLoss(Cause cause, String detail) {
         MAX_HOLD,
         /** The server reports that this acquisition no longer owns the lock. */
         REVOKED,
-        /** The session or connection that held the lock has ended. */
+        /** The session or connection that held the lock has ended, or the client was closed. */
         SESSION_ENDED,
         /** The servers no longer provide the guarantees that were required when the client was opened. */
         GUARANTEES_LOWERED

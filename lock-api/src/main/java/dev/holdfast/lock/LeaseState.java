@@ -6,6 +6,6 @@ public enum LeaseState {
     HELD,
     /** The lease ended without being released. */
     LOST,
-    /** The holder released the lease, or its client was closed. */
+    /** The holder released the lease, or closing the client did. */
     RELEASED
 }

@@ -6,7 +6,6 @@ import dev.holdfast.lock.internal.engine.GroupAcquirer;
 import dev.holdfast.lock.internal.engine.LockEngine;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
-import java.lang.ref.Reference;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
@@ -32,10 +31,10 @@ public final class LockClient implements AutoCloseable {
     private final LockEngine engine;
     private final GroupAcquirer groups;
 
-    private LockClient(LockProvider provider, LockEngine engine, TimeSource time) {
+    private LockClient(LockProvider provider, LockEngine engine) {
         this.provider = provider;
         this.engine = engine;
-        this.groups = new GroupAcquirer(engine, time, Lease::handle);
+        this.groups = new GroupAcquirer(engine);
     }
 
     /**
@@ -59,7 +58,8 @@ public final class LockClient implements AutoCloseable {
      */
     public static LockClient open(LockProvider provider, LockOptions options, TimeSource time, Require... requires) {
         return new LockClient(
-                provider, LockEngine.open(provider, options, time, List.of(requires), advisory(), Lease::new), time);
+                provider,
+                LockEngine.open(provider, options, time, List.of(requires), advisory(), Lease::new, Lease::handle));
     }
 
     private static List<Require> advisory() {
@@ -100,22 +100,24 @@ public final class LockClient implements AutoCloseable {
     /**
      * Acquires several locks, all or none. The locks are taken in the order of their names, so calls with overlapping
      * names cannot deadlock. The whole call has one wait limit: the shortest that any request sets, or 10 seconds. After
-     * a failure the locks already taken are released at once, regardless of {@link LockRequest#holdAtLeast}.
+     * a failure the locks already taken are released concurrently, regardless of {@link LockRequest#holdAtLeast};
+     * releases that are not confirmed within the limit continue in the background.
      *
-     * <p>The call fails like {@link #acquire}. Once the limit has passed, each remaining lock gets one attempt.
+     * <p>The call fails like {@link #acquire}. Once the limit has passed, each remaining lock gets one attempt without a
+     * wait, and the call ends at the first lock that is busy or unavailable.
      *
      * @throws IllegalArgumentException if the list is empty, or has different requests for one name
      * @throws LeaseLostException if one lock was lost during the wait for another
      */
     public LeaseGroup acquireAll(List<LockRequest> requests) throws InterruptedException {
         return new LeaseGroup(
-                groups.acquire(requests.stream().map(LockRequest::spec).toList()));
+                groups.acquire(requests.stream().map(LockRequest::spec).toList()), groups);
     }
 
     /** Acquires locks like {@link #acquireAll}, but by default does not wait, and returns empty if a lock is busy. */
     public Optional<LeaseGroup> tryAcquireAll(List<LockRequest> requests) throws InterruptedException {
         return groups.tryAcquire(requests.stream().map(LockRequest::spec).toList())
-                .map(LeaseGroup::new);
+                .map(leases -> new LeaseGroup(leases, groups));
     }
 
     /**
@@ -123,10 +125,12 @@ public final class LockClient implements AutoCloseable {
      * the thread that locked it, and its methods replace the request's wait limit. It has no conditions.
      *
      * <p>The view gives no access to the fencing token. If the lease is lost, reentering and the last {@code unlock()}
-     * throw {@link LeaseLostException}. Its methods also throw the unchecked exceptions of {@link #acquire}.
+     * throw {@link LeaseLostException}, and the client's other threads stay excluded until that {@code unlock()}. The
+     * lock of a thread that dies is released, with a warning. The view's methods also throw the unchecked exceptions of
+     * {@link #acquire}.
      */
     public Lock asLock(LockRequest request) {
-        return new LockView(this, request);
+        return new LockView(engine, request);
     }
 
     /**
@@ -134,7 +138,7 @@ public final class LockClient implements AutoCloseable {
      *
      * <p>An exception from the body, checked or not, is rethrown unchanged, and any other failure is added to it as a
      * suppressed exception. If the lease was lost while the body ran, another holder may have run at the same time, so
-     * this method throws even though the body succeeded. The same applies if another thread closed the client meanwhile.
+     * this method throws even though the body succeeded. The same applies if the body outlasted {@link #close()}.
      * An unconfirmed release is not an error; it is retried in the background.
      *
      * @throws LeaseLostException if the body completed normally but the lease was lost while it ran
@@ -153,7 +157,7 @@ public final class LockClient implements AutoCloseable {
      *     discarded
      */
     public <T, X extends Exception> T call(LockRequest request, ResultBody<T, X> body) throws InterruptedException, X {
-        Lease lease = acquire(request);
+        Lease lease = engine.acquireForBody(request.spec());
         T result;
         try {
             result = body.call(lease);
@@ -161,26 +165,17 @@ public final class LockClient implements AutoCloseable {
             releaseAfterFailure(lease, failure);
             throw failure;
         }
-        releaseAfterBody(lease);
+        engine.releaseAfterBody(lease);
         return result;
     }
 
     private void releaseAfterFailure(Lease lease, Throwable failure) {
         try {
-            releaseAfterBody(lease);
+            engine.releaseAfterBody(lease);
         } catch (Throwable e) {
             if (e != failure) {
                 failure.addSuppressed(e);
             }
-        }
-    }
-
-    void releaseAfterBody(Lease lease) {
-        try {
-            engine.releaseAfterBody(lease.handle());
-        } finally {
-            // The lease must not be collected, and reported as leaked, before it is released.
-            Reference.reachabilityFence(lease);
         }
     }
 
@@ -331,16 +326,21 @@ public final class LockClient implements AutoCloseable {
     }
 
     /**
-     * Ends all waits at once, stops renewals, releases all locks, waits for listeners, and disconnects.
+     * Closes the client without taking a lock from running code unannounced.
      *
-     * <p>A failed release is logged once, and that lock becomes free when its lease expires. A lock whose
-     * {@linkplain LockRequest#holdAtLeast minimum hold time} has not passed is left to the server for the rest of that
-     * time, and a warning is logged if the backend cannot do that. A
-     * call of {@link #run} in progress on another thread ends with a {@link LeaseLostException}.
+     * <ol>
+     *   <li>Waits end, and new acquires are refused, with {@link IllegalStateException}.
+     *   <li>Renewals continue until other threads have left their {@link #run} and {@link #call} bodies and unlocked
+     *       their {@linkplain #asLock views}, or until the {@linkplain LockOptions#CLOSE_TIMEOUT close timeout}.
+     *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and one warning is
+     *       logged. A body that still runs ends with {@link LeaseLostException}.
+     *   <li>The locks are released, and the client disconnects. The lock of a body that still runs, or whose
+     *       {@linkplain LockRequest#holdAtLeast minimum hold time} has not passed, is left to expire if the backend can
+     *       do that. A lock whose release fails becomes free when its lease expires.
+     * </ol>
      *
-     * <p>Blocks for at most the {@linkplain LockOptions#CLOSE_TIMEOUT close timeout}, plus half a second to disconnect.
-     * This method is idempotent, and concurrent calls return without waiting for the first. Afterwards every acquire
-     * throws {@link IllegalStateException}.
+     * <p>A body that closes the client gives up its own lock. This method blocks for at most the close timeout, plus
+     * 500 ms to disconnect and 200 ms if it waited for a body. It is idempotent, and concurrent calls return without waiting for the first.
      */
     @Override
     public void close() {

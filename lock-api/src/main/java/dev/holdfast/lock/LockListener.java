@@ -38,10 +38,10 @@ public interface LockListener {
     /** Called when a renewal gets no response. The client retries while the lease is valid. */
     default void renewalFailed(LockEvent event, Throwable cause) {}
 
-    /** Called when the lease is lost, as with {@link Lease#onLost}. */
+    /** Called when the lease is lost, which includes closing the client under a running body. */
     default void lost(LockEvent event, LeaseLoss loss) {}
 
-    /** Called when the holder releases the lock or the client is closed. */
+    /** Called when the holder releases the lock or closing the client does. */
     default void released(LockEvent event, ReleaseOutcome outcome) {}
 
     /** The reason why an acquire call ended without a lease. */

@@ -92,10 +92,10 @@ public final class LockRequest {
      * returns {@link ReleaseOutcome#DEFERRED} at once. No caller gets the lock before the time has passed, including
      * other callers of this client.
      *
-     * <p><b>If the client closes or the process exits earlier</b>, the result depends on the backend. Where the server
-     * expires leases ({@link HoldModel#LEASE}), the lock stays taken until the lease expires. A shorter lease is extended
-     * to the minimum hold time, so avoid a lease that is much longer. Where a session or a connection holds the lock,
-     * the lock becomes free earlier.
+     * <p><b>If the client closes earlier</b>, it leaves the rest of that time to the server. If the process exits instead,
+     * or the backend cannot set the lock's expiry, a server that expires leases ({@link HoldModel#LEASE}) keeps the lock
+     * until its lease ends; a shorter lease is extended to the minimum hold time. Where a session or a connection holds
+     * the lock, the lock becomes free earlier.
      *
      * <p>The minimum also applies if the lease expires, but not if the lock is revoked or the acquire call throws. A
      * reentrant lease has the minimum of the outer lease. If {@link #fixedLease} or {@link #maxHold} is shorter than the

@@ -1,31 +1,20 @@
 package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Names;
+import dev.holdfast.lock.internal.engine.LockEngine;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 
 /** Presents one distributed lock as a reentrant, thread-owned {@link Lock}. See {@link LockClient#asLock}. */
 final class LockView implements Lock {
-    /** The current thread's locks. All views of one client and name share an entry. */
-    private static final ThreadLocal<Map<Key, Held>> HELD = ThreadLocal.withInitial(HashMap::new);
-
-    private record Key(LockClient client, String name) {}
-
-    private record Held(Lease lease, int count) {}
-
-    private final LockClient client;
+    private final LockEngine engine;
     private final LockRequest request;
-    private final Key key;
 
-    LockView(LockClient client, LockRequest request) {
-        this.client = client;
+    LockView(LockEngine engine, LockRequest request) {
+        this.engine = engine;
         this.request = request;
-        this.key = new Key(client, request.name());
     }
 
     @Override
@@ -69,28 +58,12 @@ final class LockView implements Lock {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        Held held = HELD.get().get(key);
-        if (held != null) {
-            held.lease.ensureHeld();
-            HELD.get().put(key, new Held(held.lease, held.count + 1));
-            return true;
-        }
-        Optional<Lease> lease = client.tryAcquire(bounded);
-        lease.ifPresent(granted -> HELD.get().put(key, new Held(granted, 1)));
-        return lease.isPresent();
+        return engine.lockView(bounded.spec());
     }
 
     @Override
     public void unlock() {
-        Held held = HELD.get().remove(key);
-        if (held == null) {
-            throw new IllegalMonitorStateException("The current thread does not hold lock " + Names.quoted(key.name));
-        }
-        if (held.count > 1) {
-            HELD.get().put(key, new Held(held.lease, held.count - 1));
-        } else {
-            client.releaseAfterBody(held.lease);
-        }
+        engine.unlockView(request.name());
     }
 
     @Override
@@ -100,6 +73,6 @@ final class LockView implements Lock {
 
     @Override
     public String toString() {
-        return "Lock[" + Names.printable(key.name) + "]";
+        return "Lock[" + Names.printable(request.name()) + "]";
     }
 }

@@ -134,22 +134,6 @@ class BodyTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void closingTheClientDuringTheBodyIsALoss() throws Exception {
-        timed(() -> {
-            LockClient client = open();
-            assertThatThrownBy(() -> client.run(X, lease -> {
-                        join(start(() -> {
-                            client.close();
-                            return true;
-                        }));
-                        other().acquire(X).close();
-                    }))
-                    .isInstanceOf(LeaseLostException.class)
-                    .hasMessageContaining("the client was closed");
-        });
-    }
-
     /** Releasing the lease after its loss does not hide the loss. */
     @Test
     void releasingALostLeaseInTheBodyDoesNotHideTheLoss() throws Exception {

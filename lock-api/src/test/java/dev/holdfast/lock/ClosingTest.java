@@ -33,7 +33,8 @@ class ClosingTest extends VirtualTimeTestBase {
             client.close();
             assertThat(leases).allMatch(l -> l.state() == LeaseState.RELEASED);
             time.sleep(s(60));
-            assertThat(losses).isEmpty();
+            assertThat(losses).hasSize(100);
+            assertThat(warnings).singleElement().asString().contains("100 locks");
         });
     }
 

@@ -37,10 +37,6 @@ class HoldAtLeastTest extends VirtualTimeTestBase {
 
     private static final LockRequest JOB = X.holdAtLeast(s(20));
 
-    private Duration since(long from) {
-        return Duration.ofNanos(time.nanoTime() - from);
-    }
-
     @Test
     void anEarlyReleaseKeepsTheLockTakenForAllCallers() throws Exception {
         timed(() -> {

@@ -18,24 +18,24 @@ import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.StressOptions;
 import org.jetbrains.lincheck.datastructures.Validate;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Races the release, renewal, loss and closing of one lease in the orders that Lincheck finds. The lease is never held
  * after its end, and finally the server, the listener and the callers agree.
  */
+@Tag("full")
 class LeaseRacesIT {
-    private static final boolean FULL = "full".equals(System.getProperty("holdfast.profile"));
-
     @Test
     void allAgreeAfterEveryInterleaving() {
         new ModelCheckingOptions()
                 .threads(2)
                 .actorsBefore(0)
-                .actorsPerThread(FULL ? 2 : 1)
+                .actorsPerThread(2)
                 .actorsAfter(1)
-                .iterations(FULL ? 40 : 12)
-                .invocationsPerIteration(FULL ? 200 : 40)
+                .iterations(40)
+                .invocationsPerIteration(200)
                 .check(Races.class);
     }
 
@@ -47,8 +47,8 @@ class LeaseRacesIT {
                 .actorsBefore(0)
                 .actorsPerThread(2)
                 .actorsAfter(1)
-                .iterations(FULL ? 30 : 5)
-                .invocationsPerIteration(FULL ? 1000 : 150)
+                .iterations(30)
+                .invocationsPerIteration(1000)
                 .check(Races.class);
     }
 
@@ -66,7 +66,6 @@ class LeaseRacesIT {
         private final LockClient client;
         private final Lease lease;
         private volatile @Nullable AcquireAttempt attempt;
-        private volatile boolean closed;
         private volatile boolean over;
         /** Whether a release reported a failure to its caller because it, or its request, came too late. */
         private volatile boolean refused;
@@ -150,7 +149,6 @@ class LeaseRacesIT {
         /** Closes only once, because a second call would not wait for the first. */
         @Operation
         public void close() {
-            closed = true;
             if (closes.getAndIncrement() == 0) {
                 client.close();
                 over = true;
@@ -165,7 +163,7 @@ class LeaseRacesIT {
             check(
                     ends <= 1,
                     "its end was reported twice: " + losses + " times as a loss, " + released + " times as a release");
-            check(ends == 1 || closed || refused, "its end was never reported");
+            check(ends == 1 || refused, "its end was never reported");
             check(late.get() == 0, "renewed after its release");
             check(!server.isHeld("holdfast", "x"), "left at the server");
         }

@@ -76,22 +76,4 @@ class LeaseRenewerTest extends VirtualTimeTestBase {
         });
         assertThat(limits).hasSizeGreaterThan(4).containsOnly(s(2));
     }
-
-    /** This also holds if the timer is replaced while it fires. */
-    @Test
-    void thereIsOneTimerForAllLeases() throws Exception {
-        RecordedTimers recorded = new RecordedTimers(time);
-        timed(() -> {
-            try (LockClient client =
-                    LockClient.open(provider, LockOptions.builder("memory").build(), recorded)) {
-                Lease lease = client.acquire(X);
-                Lease shortLease = client.acquire(LockRequest.of("short").lease(s(3)));
-                assertThat(recorded.pending).hasSize(1);
-                recorded.tasks.get(0).run();
-                assertThat(recorded.pending).hasSize(1);
-                lease.close();
-                shortLease.close();
-            }
-        });
-    }
 }

@@ -3,6 +3,7 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.memory.MemoryLockProvider;
 import dev.holdfast.lock.memory.MemoryServer;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
@@ -136,7 +137,8 @@ class MemoryServerTest extends VirtualTimeTestBase {
     void closedClientsUseNoMemory() {
         long before = 0;
         for (int i = 0; i < 60_000; i++) {
-            LockProviders.open("memory://come-and-go").close();
+            LockClient.open(new MemoryLockProvider(), LockOptions.parse("memory://come-and-go"))
+                    .close();
             if (i == 20_000) {
                 before = RealTimeIT.liveHeap();
             }

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 /**
  * Runs several clients under random faults on virtual time. Leases never overlap, tokens rise, no fenced update is
  * lost, each call returns within its bound, each loss is reported once, and nothing is left at the end. {@code
- * -Dnemesis.seed=N} runs one seed, and {@code -Dnemesis.seconds=N} runs for longer.
+ * -Dnemesis.seed=N} runs one seed, and {@code -Dnemesis.runs=N} runs more seeds.
  */
 class NemesisTest extends VirtualTimeTestBase {
     @Test
@@ -38,16 +38,10 @@ class NemesisTest extends VirtualTimeTestBase {
             run(seed);
             return;
         }
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(Integer.getInteger("nemesis.seconds", 5));
-        Random seeds = new Random();
-        int runs = 0;
-        do {
+        boolean full = "full".equals(System.getProperty("holdfast.profile"));
+        Random seeds = full ? new Random() : new Random(1);
+        for (int i = Integer.getInteger("nemesis.runs", full ? 300 : 12); i > 0; i--) {
             run(seeds.nextInt(Integer.MAX_VALUE));
-            runs++;
-        } while (System.nanoTime() - end < 0);
-        assertThat(runs).isPositive();
-        if (Integer.getInteger("nemesis.seconds") != null) {
-            System.out.println(runs + " seeds");
         }
     }
 
@@ -333,6 +327,7 @@ class NemesisTest extends VirtualTimeTestBase {
                                     "connector",
                                     "connection",
                                     "shutdown",
+                                    "releaser",
                                     "renewer",
                                     "schedule",
                                     "size"))

@@ -11,32 +11,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.logging.Level;
-import java.util.logging.Logger;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Slow networks, transient refusals, lost signals, late servers and broken class paths. */
 class ProductionConditionsTest extends VirtualTimeTestBase {
     private final BackendException down = new BackendException(Kind.UNAVAILABLE, "connection refused", null);
     private final BackendException readOnly = BackendException.transientRefusal("READONLY", null);
-
-    private final Logger logger = Logger.getLogger("dev.holdfast.lock");
-    private final List<String> warnings = new CopyOnWriteArrayList<>();
-
-    @BeforeEach
-    void recordWarnings() {
-        logger.setLevel(Level.WARNING);
-        logger.setFilter(entry -> !warnings.add(entry.getMessage()));
-    }
-
-    @AfterEach
-    void stopRecording() {
-        logger.setFilter(null);
-        logger.setLevel(Level.OFF);
-    }
 
     private Duration now() {
         return Duration.ofNanos(time.nanoTime());

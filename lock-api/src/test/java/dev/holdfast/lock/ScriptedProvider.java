@@ -81,6 +81,7 @@ class ScriptedProvider implements LockProvider {
     volatile Runnable onObserved = () -> {};
     volatile Runnable onTokenSeries = () -> {};
     volatile Runnable onClose = () -> {};
+    volatile Runnable onCertain = () -> {};
     volatile @Nullable Subscribe subscribe;
     volatile @Nullable HandOverScript handing;
     volatile @Nullable QueueNextScript queueing;
@@ -173,6 +174,7 @@ class ScriptedProvider implements LockProvider {
 
         @Override
         public Duration certain(Duration lease) {
+            onCertain.run();
             return lease.compareTo(certain) < 0 ? lease : certain;
         }
 

@@ -6,12 +6,14 @@ import dev.holdfast.lock.memory.MemoryLockProvider;
 import dev.holdfast.lock.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Level;
 import java.util.logging.Logger;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 
 /** A fixture with a scripted client and ordinary clients that share one memory server on virtual time. */
 abstract class VirtualTimeTestBase {
@@ -19,15 +21,28 @@ abstract class VirtualTimeTestBase {
 
     private static final Logger LOGGER = Logger.getLogger("dev.holdfast.lock");
 
-    /** Silences the log, because these tests provoke failures. */
-    @BeforeAll
-    static void expectWarnings() {
-        LOGGER.setLevel(Level.OFF);
+    /** Separates a test's threads from those that earlier tests have left behind. */
+    private static final InheritableThreadLocal<List<String>> WARNINGS = new InheritableThreadLocal<>();
+
+    /** The warnings that the library has logged on the test's threads. */
+    final List<String> warnings = new CopyOnWriteArrayList<>();
+
+    /** Records the log instead of printing it, because these tests provoke failures. */
+    @BeforeEach
+    void recordWarnings() {
+        WARNINGS.set(warnings);
+        LOGGER.setFilter(entry -> {
+            if (entry.getLevel().equals(Level.WARNING) && WARNINGS.get() != null) {
+                WARNINGS.get().add(entry.getMessage());
+            }
+            return false;
+        });
     }
 
-    @AfterAll
-    static void logAgain() {
-        LOGGER.setLevel(null);
+    @AfterEach
+    void logAgain() {
+        LOGGER.setFilter(null);
+        WARNINGS.remove();
     }
 
     final VirtualTime time = new VirtualTime();
@@ -79,6 +94,10 @@ abstract class VirtualTimeTestBase {
 
     static Duration s(long seconds) {
         return Duration.ofSeconds(seconds);
+    }
+
+    Duration since(long instant) {
+        return Duration.ofNanos(time.nanoTime() - instant);
     }
 
     /** Runs the body on virtual time, which advances whenever all threads are blocked. */

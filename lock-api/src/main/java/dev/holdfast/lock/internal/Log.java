@@ -6,4 +6,22 @@ public final class Log {
     public static final System.Logger LOGGER = System.getLogger("dev.holdfast.lock");
 
     private Log() {}
+
+    /** Runs a background task and logs its failure. Never throws. */
+    public static void runAndLogFailure(Runnable task) {
+        try {
+            task.run();
+        } catch (Throwable e) {
+            taskFailed(e);
+        }
+    }
+
+    /** Logs the failure of a background task. Never throws. */
+    public static void taskFailed(Throwable failure) {
+        try {
+            LOGGER.log(System.Logger.Level.WARNING, "A background task failed", failure);
+        } catch (Throwable unloggable) {
+            // The heap is full, or the log handler is broken. The caller's recovery matters more than the record.
+        }
+    }
 }

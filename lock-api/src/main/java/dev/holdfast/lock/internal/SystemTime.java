@@ -1,15 +1,15 @@
 package dev.holdfast.lock.internal;
 
 import dev.holdfast.lock.spi.TimeSource;
+import java.util.Queue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ForkJoinWorkerThread;
-import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -19,11 +19,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** The system's monotonic clock. Its daemon threads start on demand and end when they are idle or it is closed. */
 public final class SystemTime implements TimeSource, AutoCloseable {
-    /** The delay before retrying a task for which no thread could be started. */
-    private static final long THREAD_RETRY_DELAY = TimeUnit.MILLISECONDS.toNanos(50);
-
-    private final ScheduledThreadPoolExecutor timer;
+    private final ThreadFactory threads;
     private final ThreadPoolExecutor workers;
+    /** The tasks for which no thread could be started. The timer retries them, so no renewal or release is dropped. */
+    private final Queue<Runnable> unstarted = new ConcurrentLinkedQueue<>();
+
+    private final TimerThread timer =
+            new TimerThread(System::nanoTime, daemons("holdfast-timer"), this::startUnstarted);
 
     /** Creates a time source with its own thread pools. No thread is started yet. */
     public SystemTime() {
@@ -31,11 +33,7 @@ public final class SystemTime implements TimeSource, AutoCloseable {
     }
 
     SystemTime(ThreadFactory threads) {
-        timer = new ScheduledThreadPoolExecutor(1, daemons("holdfast-timer"));
-        timer.setRemoveOnCancelPolicy(true);
-        timer.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
-        timer.setKeepAliveTime(10, TimeUnit.SECONDS);
-        timer.allowCoreThreadTimeOut(true);
+        this.threads = threads;
         workers = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 5, TimeUnit.SECONDS, new SynchronousQueue<>(), threads);
     }
 
@@ -61,12 +59,7 @@ public final class SystemTime implements TimeSource, AutoCloseable {
 
     @Override
     public Timer schedule(Runnable task, long atNanos) {
-        try {
-            Future<?> scheduled = timer.schedule(task, atNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
-            return () -> scheduled.cancel(false);
-        } catch (RejectedExecutionException closed) {
-            return () -> {};
-        }
+        return timer.schedule(task, atNanos);
     }
 
     @Override
@@ -76,8 +69,32 @@ public final class SystemTime implements TimeSource, AutoCloseable {
         } catch (RejectedExecutionException closed) {
             // The client is closed, so the remaining background work is dropped.
         } catch (OutOfMemoryError noThread) {
-            // The system cannot start a thread now. Retry, so that no renewal or release is dropped.
-            schedule(() -> execute(task), System.nanoTime() + THREAD_RETRY_DELAY);
+            // The timer's thread must exist before the task is queued, so that a call that throws has queued nothing.
+            timer.start();
+            unstarted.add(task);
+            timer.wakeUp();
+        }
+    }
+
+    /** Like {@link #execute}, but runs the task after {@link #close()} too. Throws if no thread can be started. */
+    public void executeEvenIfClosed(Runnable task) {
+        try {
+            workers.execute(task);
+        } catch (RejectedExecutionException closed) {
+            threads.newThread(task).start();
+        }
+    }
+
+    /** Returns whether tasks are left. */
+    private boolean startUnstarted() {
+        try {
+            while (!unstarted.isEmpty()) {
+                workers.execute(unstarted.peek());
+                unstarted.poll();
+            }
+            return false;
+        } catch (RejectedExecutionException | OutOfMemoryError noThread) {
+            return true;
         }
     }
 
@@ -112,7 +129,7 @@ public final class SystemTime implements TimeSource, AutoCloseable {
     /** Stops the timer at once, and lets running background tasks finish. */
     @Override
     public void close() {
-        timer.shutdownNow();
+        timer.close();
         workers.shutdown();
     }
 }

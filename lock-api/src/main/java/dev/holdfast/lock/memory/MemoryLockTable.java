@@ -5,6 +5,7 @@ import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -16,7 +17,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +41,7 @@ final class MemoryLockTable {
     record Waiter(AcquireAttempt owner, long lease, CompletableFuture<Void> dequeued) implements Response {}
 
     private final TimeSource time;
-    private final ReentrantLock mutex = new ReentrantLock();
+    private final Mutex mutex = new Mutex();
     private final Map<String, StoredLock> locks = new HashMap<>();
     private final Map<String, Deque<Waiter>> queues = new HashMap<>();
     private final Map<String, List<Runnable>> subscribers = new HashMap<>();

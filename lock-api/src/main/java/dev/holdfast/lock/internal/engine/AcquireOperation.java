@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * ends. However it ends, the turn either belongs to the new {@link HeldLock} or is given back, and nothing stays queued
  * on the server.
  */
-final class AcquireOperation {
+final class AcquireOperation extends Repairable {
     private enum State {
         /** Validates the request and enters the lock table. */
         ENTER,
@@ -48,7 +48,7 @@ final class AcquireOperation {
     record Context(
             EngineConfig config,
             LockBackend backend,
-            LockTable table,
+            ClientState client,
             OwnerIds ids,
             TokenValidator tokens,
             GrantAcceptor grants,
@@ -64,7 +64,9 @@ final class AcquireOperation {
     private final RetryPolicy retries;
 
     private Attempt attempt;
+    /** The place in the local queue, until the operation has left it or taken its turn. */
     private @Nullable Waiter waiter;
+
     /** The entry in which this operation has a turn, or null while it has none. */
     private @Nullable LockEntry turn;
     /** The attempt's position in the server's queue, if it has one. */
@@ -86,7 +88,7 @@ final class AcquireOperation {
     AcquireOperation(Context context, RequestSpec requested, long startedAt, long waitNanos, EventSequencer events) {
         this.context = context;
         this.time = context.config().time();
-        this.table = context.table();
+        this.table = context.client().table();
         this.deadline = startedAt + waitNanos;
         this.retries = new RetryPolicy(time, context.config().operationTimeout(), startedAt, waitNanos);
 
@@ -113,7 +115,36 @@ final class AcquireOperation {
             }
             return lease;
         } finally {
-            giveUpTurn();
+            try {
+                leaveLocalQueue();
+                giveUpTurn();
+            } catch (Throwable e) {
+                context.client().loop().repair(this);
+            }
+        }
+    }
+
+    /** Takes the operation out of the local queue after an exception. A turn that has just arrived is given back next. */
+    private void leaveLocalQueue() {
+        Waiter queued = waiter;
+        if (queued != null && !table.cancelWait(queued)) {
+            receiveTurn(queued);
+        }
+        waiter = null;
+    }
+
+    @Override
+    void repair() {
+        Waiter queued = waiter;
+        if (queued != null && !queued.signal().isDone()) {
+            // A handoff to this operation is in flight.
+            var unused = queued.signal().thenRun(() -> context.client().loop().repair(this));
+            return;
+        }
+        leaveLocalQueue();
+        if (turn != null && !attempt.wasGranted()) {
+            context.cleanup().abandon(attempt, place);
+            table.leave(turn, attempt);
         }
     }
 
@@ -149,27 +180,19 @@ final class AcquireOperation {
     }
 
     private State awaitTurn(Waiter queued) throws InterruptedException {
-        boolean signalled;
         boolean inGracePeriod = false;
-        try {
-            signalled = time.await(queued.signal(), deadline);
-            while (!signalled
-                    && !table.status(queued.entry()).known()
-                    && !Deadlines.hasPassed(time, retries.firstResponseDeadline())) {
-                // The first request for this lock is still in flight. Its outcome decides between busy and unavailable.
-                inGracePeriod = true;
-                signalled = time.await(
-                        queued.signal(),
-                        Deadlines.earlier(time.nanoTime() + RetryPolicy.GRACE, retries.firstResponseDeadline()));
-            }
-        } catch (InterruptedException | RuntimeException | Error e) {
-            if (!table.cancelWait(queued)) {
-                // A turn arrived at the same moment; run() gives it back.
-                receiveTurn(queued);
-            }
-            throw e;
+        boolean signalled = time.await(queued.signal(), deadline);
+        while (!signalled
+                && !table.status(queued.entry()).known()
+                && !Deadlines.hasPassed(time, retries.firstResponseDeadline())) {
+            // The first request for this lock is still in flight. Its outcome decides between busy and unavailable.
+            inGracePeriod = true;
+            signalled = time.await(
+                    queued.signal(),
+                    Deadlines.earlier(time.nanoTime() + RetryPolicy.GRACE, retries.firstResponseDeadline()));
         }
         if (!signalled && table.cancelWait(queued)) {
+            waiter = null;
             return endWithoutTurn(queued);
         }
         if (!receiveTurn(queued)) {
@@ -197,6 +220,7 @@ final class AcquireOperation {
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
+        waiter = null;
         if (queued.signal().join() == Waiter.Signal.CLOSED) {
             return false;
         }
@@ -250,12 +274,37 @@ final class AcquireOperation {
     }
 
     private AcquireResult sendAcquire() throws BackendException, InterruptedException {
-        long now = time.nanoTime();
-        attempt.recordRequest(now);
-        return context.backend().acquire(attempt, retries.requestDeadline(attempt.mayQueue(), now));
+        long calledAt = time.nanoTime();
+        return context.client().limiter().send(retries.sendDeadline(), () -> {
+            if (table.isClosed()) {
+                throw new BackendException(BackendException.Kind.UNAVAILABLE, "the client is closed", null);
+            }
+            long now = time.nanoTime();
+            attempt.recordRequest(now);
+            // A call that does not wait has one operation timeout, including the time until its request is sent.
+            long requestDeadline =
+                    attempt.mayQueue() ? retries.requestDeadline(true, now) : retries.requestDeadline(false, calledAt);
+            return context.backend().acquire(attempt, requestDeadline);
+        });
+    }
+
+    private ReleaseSignals limited(ReleaseSignals signals) {
+        return (name, mayBeFree, until) -> context.client()
+                .limiter()
+                .send(until, () -> signals.subscribe(name, mayBeFree, retries.subscribeDeadline(time.nanoTime())));
     }
 
     private State acceptGrant(AcquireResult.Granted grant) {
+        try {
+            return acceptOrReplace(grant);
+        } catch (Error e) {
+            // The grant may not have reached the component that would release it.
+            attempt.recordUnknownOutcome(time.nanoTime());
+            throw e;
+        }
+    }
+
+    private State acceptOrReplace(AcquireResult.Granted grant) {
         attempt.recordRequest(grant.confirmedAt());
         long now = time.nanoTime();
         LeaseValidity validity =
@@ -293,7 +342,7 @@ final class AcquireOperation {
             if (context.backend() instanceof ReleaseSignals signals
                     && !table.isClosed()
                     && subscription.beginSubscribing()) {
-                if (subscription.subscribe(signals, attempt.name(), retries.subscribeDeadline(now))) {
+                if (subscription.subscribe(limited(signals), attempt.name(), deadline)) {
                     // The lock may have been released between the response and the subscription.
                     return State.REQUEST;
                 }
@@ -345,11 +394,10 @@ final class AcquireOperation {
 
     /** Gives the turn back, unless there is none or it now belongs to a held lock. */
     private void giveUpTurn() {
-        LockEntry entry = turn;
-        turn = null;
-        if (entry != null && !attempt.wasGranted()) {
-            context.canceller().cancel(entry, attempt, place, tokenFloor, deadline);
+        if (turn != null && !attempt.wasGranted()) {
+            context.canceller().cancel(turn, attempt, place, tokenFloor, deadline);
         }
+        turn = null;
     }
 
     private LockEntry entry() {

@@ -3,6 +3,7 @@ package dev.holdfast.lock.internal.engine;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.spi.AcquireAttempt;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -15,18 +16,19 @@ final class Attempt implements AcquireAttempt {
     private final String id;
     private final Duration lease;
     private final boolean mayQueue;
+    private final Mutex mutex = new Mutex();
 
     private volatile Caller caller;
     private volatile long lastSentAt;
     private volatile boolean outcomeUnknown;
     private volatile HandoffBudget handoffBudget = HandoffBudget.FULL;
-    /** Written under this object's monitor. */
+    /** Written under the mutex. */
     private volatile @Nullable HeldLock heldLock;
 
     /** Guarded by the lock of the {@link LockTable}. */
     private boolean firstRequestEnded;
 
-    // Guarded by this object's monitor, which is never held while blocking.
+    // Guarded by the mutex.
     private boolean cancelled;
     private @Nullable Runnable cancelAction;
     private @Nullable LeaseLoss earlyLoss;
@@ -72,9 +74,12 @@ final class Attempt implements AcquireAttempt {
     @Override
     public void onCancel(Runnable action) {
         boolean runNow;
-        synchronized (this) {
+        mutex.lock();
+        try {
             runNow = cancelled;
             cancelAction = cancelled ? null : action;
+        } finally {
+            mutex.unlock();
         }
         if (runNow) {
             action.run();
@@ -85,12 +90,15 @@ final class Attempt implements AcquireAttempt {
     public void lost(LeaseLoss.Cause cause, String detail) {
         LeaseLoss loss = new LeaseLoss(cause, detail);
         HeldLock held;
-        synchronized (this) {
+        mutex.lock();
+        try {
             held = heldLock;
             if (held == null && earlyLoss == null) {
                 // The hold ended after the server granted it but before the engine read the grant. See beginHold.
                 earlyLoss = loss;
             }
+        } finally {
+            mutex.unlock();
         }
         if (held != null) {
             held.lose(loss);
@@ -100,10 +108,13 @@ final class Attempt implements AcquireAttempt {
     /** Tells the backend to stop blocking for this attempt. */
     void cancel() {
         Runnable action;
-        synchronized (this) {
+        mutex.lock();
+        try {
             action = cancelAction;
             cancelAction = null;
             cancelled = true;
+        } finally {
+            mutex.unlock();
         }
         if (action != null) {
             action.run();
@@ -113,9 +124,12 @@ final class Attempt implements AcquireAttempt {
     /** Publishes the held lock to other threads, and applies a loss that the backend reported in the meantime. */
     void beginHold(HeldLock held) {
         LeaseLoss loss;
-        synchronized (this) {
+        mutex.lock();
+        try {
             heldLock = held;
             loss = earlyLoss;
+        } finally {
+            mutex.unlock();
         }
         if (loss != null) {
             held.lose(loss);

@@ -31,20 +31,25 @@ final class CleanupRetrier {
     private static final long FIRST_DELAY = Duration.ofMillis(50).toNanos();
     private static final long USUAL_MAX_DELAY = Duration.ofMillis(500).toNanos();
 
+    /** How long the release of a lost lock waits for its loss listeners, so that the holder is told first. */
+    private static final long LISTENER_HEAD_START = Duration.ofMillis(100).toNanos();
+
     private final EngineConfig config;
     private final TimeSource time;
     private final LockBackend backend;
     private final HoldModel holdModel;
+    private final MaintenanceLoop loop;
     private final BoundedExecutor executor;
     private final Set<Task> tasks = ConcurrentHashMap.newKeySet();
     private volatile boolean retriesEnded;
     private volatile boolean closed;
 
-    CleanupRetrier(EngineConfig config, LockBackend backend, HoldModel holdModel) {
+    CleanupRetrier(EngineConfig config, LockBackend backend, HoldModel holdModel, MaintenanceLoop loop) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
         this.holdModel = holdModel;
+        this.loop = loop;
         this.executor = new BoundedExecutor(time, THREADS);
     }
 
@@ -70,10 +75,13 @@ final class CleanupRetrier {
             CompletableFuture<Void> tried = new CompletableFuture<>();
             tries.add(tried);
             executor.execute(() -> {
-                if (!closed) {
-                    tryOnce(task);
+                try {
+                    if (!closed) {
+                        tryOnce(task);
+                    }
+                } finally {
+                    tried.complete(null);
                 }
-                tried.complete(null);
             });
         }
         return CompletableFuture.allOf(tries.toArray(CompletableFuture<?>[]::new));
@@ -85,12 +93,16 @@ final class CleanupRetrier {
         closed = true;
     }
 
-    private void start(Task task) {
-        tasks.add(task);
-        executor.execute(() -> step(task, FIRST_DELAY));
+    boolean hasTasks() {
+        return !tasks.isEmpty();
     }
 
-    private void step(Task task, long delay) {
+    private void start(Task task) {
+        tasks.add(task);
+        task.submit();
+    }
+
+    private void step(Task task) {
         if (retriesEnded) {
             return;
         }
@@ -101,8 +113,9 @@ final class CleanupRetrier {
             tasks.remove(task);
             return;
         }
-        time.schedule(
-                () -> executor.execute(() -> step(task, Math.min(2 * delay, maxDelay(task)))), time.nanoTime() + delay);
+        long delay = task.delay;
+        task.delay = Math.min(2 * delay, maxDelay(task));
+        time.schedule(task::submit, time.nanoTime() + delay);
     }
 
     /** The delay grows with the task's age, so that a lease of a day does not cost two requests per second. */
@@ -113,7 +126,7 @@ final class CleanupRetrier {
     /** Returns whether the task is complete. */
     private boolean tryOnce(Task task) {
         try {
-            return task.hold != null ? tryRelease(task.attempt, task.hold) : tryAbandon(task);
+            return task.hold != null ? tryRelease(task, task.hold) : tryAbandon(task);
         } catch (Throwable e) {
             // Any exception, even one caused by a bug in the backend, leaves the outcome unknown.
             Log.LOGGER.log(
@@ -122,14 +135,18 @@ final class CleanupRetrier {
         }
     }
 
-    private boolean tryRelease(Attempt attempt, Hold hold) throws BackendException, InterruptedException {
+    private boolean tryRelease(Task task, Hold hold) throws BackendException, InterruptedException {
+        Attempt attempt = task.attempt;
         HeldLock lock = attempt.heldLock();
+        if (lock != null) {
+            time.await(lock.whenListenersReturned(), task.startedAt + LISTENER_HEAD_START);
+        }
         CompletableFuture<Void> renewal = lock == null ? null : lock.renewalInFlight();
         if (renewal != null) {
             // On some backends the renewal could recreate the lock after its release.
             time.await(renewal, config.operationDeadline());
         }
-        boolean confirmed = hold.release(config.operationDeadline()) != ReleaseOutcome.UNKNOWN;
+        boolean confirmed = !closed && hold.release(config.operationDeadline()) != ReleaseOutcome.UNKNOWN;
         return confirmed && !attempt.mayStillTakeEffect(time.nanoTime());
     }
 
@@ -147,7 +164,7 @@ final class CleanupRetrier {
         return holdModel == HoldModel.LEASE && Deadlines.hasPassed(time, attempt.expiresOnServerAt());
     }
 
-    private final class Task {
+    private final class Task extends Repairable implements Runnable {
         final Attempt attempt;
         /** The hold to release, or null if the attempt is to be abandoned. */
         final @Nullable Hold hold;
@@ -157,12 +174,35 @@ final class CleanupRetrier {
         final boolean runsAfterExpiry;
 
         final long startedAt = time.nanoTime();
+        volatile long delay = FIRST_DELAY;
 
         Task(Attempt attempt, @Nullable Hold hold, @Nullable Place place) {
             this.attempt = attempt;
             this.hold = hold;
             this.placeToLeave = new AtomicReference<>(place);
             this.runsAfterExpiry = place != null || hasExpired(attempt);
+        }
+
+        void submit() {
+            try {
+                repair();
+            } catch (Throwable e) {
+                loop.repair(this);
+            }
+        }
+
+        @Override
+        void repair() {
+            executor.execute(this);
+        }
+
+        @Override
+        public void run() {
+            try {
+                step(this);
+            } catch (Throwable e) {
+                loop.repair(this);
+            }
         }
     }
 }

@@ -2,7 +2,6 @@ package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.internal.event.ListenerRegistry;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import java.util.function.Function;
@@ -15,27 +14,29 @@ record Connection(
             EngineConfig config,
             LockBackend backend,
             Observed atOpen,
-            LockTable table,
-            ListenerRegistry listeners,
+            ClientState client,
             Function<LeaseHandle, Lease> leaseFactory) {
         HoldModel holdModel = atOpen.effective().hold();
+        LockTable table = client.table();
+        MaintenanceLoop loop = client.loop();
         table.setTurnsPerLock(Math.max(1, backend.contendersPerName()));
-        GuaranteeMonitor guarantees = new GuaranteeMonitor(config, backend, table, atOpen);
-        LeakDetector leaks = new LeakDetector(config.time(), leaseFactory);
+        GuaranteeMonitor guarantees = new GuaranteeMonitor(config, backend, client, atOpen);
+        LeakDetector leaks = new LeakDetector(config.time(), client.log(), leaseFactory);
         TokenValidator tokens = new TokenValidator(backend);
-        CleanupRetrier cleanup = new CleanupRetrier(config, backend, holdModel);
-        LeaseRenewer renewer = new LeaseRenewer(config, backend, () -> {
-            guarantees.review();
-            leaks.releaseLeaked();
-        });
-        Releaser releaser = new Releaser(config, backend, holdModel, table, tokens, renewer, cleanup);
+        CleanupRetrier cleanup = new CleanupRetrier(config, backend, holdModel, loop);
+        LeaseRenewer renewer = new LeaseRenewer(config, backend, loop);
+        Releaser releaser = new Releaser(config, backend, holdModel, client, tokens, renewer, cleanup);
         GrantAcceptor grants = new GrantAcceptor(config, table, guarantees, tokens, renewer, releaser, cleanup, leaks);
         AttemptCanceller canceller = new AttemptCanceller(config, table, cleanup);
+        loop.add(renewer);
+        loop.add(guarantees);
+        loop.add(leaks);
+        loop.keepThreadWhile(() -> !table.isEmpty() || cleanup.hasTasks());
         return new Connection(
                 backend,
                 guarantees,
                 new AcquireOperation.Context(
-                        config, backend, table, new OwnerIds(), tokens, grants, canceller, cleanup, releaser),
-                new Shutdown(config, backend, table, renewer, releaser, cleanup, listeners));
+                        config, backend, client, new OwnerIds(), tokens, grants, canceller, cleanup, releaser),
+                new Shutdown(config, backend, client, releaser, cleanup));
     }
 }

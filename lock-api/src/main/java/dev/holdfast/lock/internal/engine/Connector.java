@@ -56,15 +56,24 @@ final class Connector {
             }
             attempt = started;
         }
-        time.execute(() -> {
-            try {
-                connectNow();
-                started.complete(null);
-            } catch (Throwable e) {
-                started.complete(e);
-            }
-        });
+        try {
+            time.execute(() -> {
+                try {
+                    connectNow();
+                    started.complete(null);
+                } catch (Throwable e) {
+                    started.complete(e);
+                }
+            });
+        } catch (Throwable noThread) {
+            started.complete(noThread);
+        }
         return started;
+    }
+
+    /** Returns a future that completes when the client begins to close. */
+    CompletableFuture<Void> whenClosed() {
+        return closed;
     }
 
     /** Returns the connection, or null if there is none yet. */

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -29,17 +30,20 @@ final class DeferredReleases {
     private final TimeSource time;
     private final boolean keptByServer;
     private final Consumer<HeldLock> free;
+    private final MaintenanceLoop loop;
     private final BoundedExecutor executor;
     /** The thread that removes a lock from this set becomes responsible for it. */
     private final Set<HeldLock> deferred = ConcurrentHashMap.newKeySet();
 
+    private final AtomicBoolean warnedAtClose = new AtomicBoolean();
     private volatile boolean closed;
 
     /** @param free frees a lock on the server and locally; may block */
-    DeferredReleases(EngineConfig config, HoldModel holdModel, Consumer<HeldLock> free) {
+    DeferredReleases(EngineConfig config, HoldModel holdModel, MaintenanceLoop loop, Consumer<HeldLock> free) {
         this.config = config;
         this.time = config.time();
         this.keptByServer = holdModel == HoldModel.LEASE;
+        this.loop = loop;
         this.free = free;
         this.executor = new BoundedExecutor(time, THREADS);
     }
@@ -62,29 +66,40 @@ final class DeferredReleases {
             return false;
         }
         deferred.add(lock);
-        if (!closed) {
-            scheduleStep(lock);
-            return true;
+        if (closed) {
+            // close() may have missed the lock.
+            return !deferred.remove(lock);
         }
-        // close() may have missed the lock.
-        return !deferred.remove(lock);
+        try {
+            scheduleStep(lock);
+        } catch (Throwable e) {
+            if (deferred.remove(lock)) {
+                throw e;
+            }
+        }
+        return true;
     }
 
-    /** Returns whether the lease alone keeps this lock for the rest of its minimum hold time. */
+    /** Returns whether the lease alone keeps this lock for its running body or its minimum hold time. */
     boolean isKeptByLease(HeldLock lock) {
-        return keptByServer && lock.claimMinimumHold();
+        return keptByServer && (lock.isLeftToExpire() || lock.claimMinimumHold());
     }
 
     /**
-     * Asks the server to keep a lock for the rest of its minimum hold time, because the client is closing.
+     * Asks the server to keep a lock for the rest of its minimum hold time, or of the lease of a body that still runs,
+     * because the client is closing.
      *
      * @return false if the caller must free the lock
      */
     boolean leaveToServer(HeldLock lock, long deadline) {
-        if (!lock.claimMinimumHold()) {
+        boolean hasMinimum = lock.claimMinimumHold();
+        if (!hasMinimum && !lock.isLeftToExpire()) {
             return false;
         }
-        Duration remaining = Duration.ofNanos(Math.max(1, lock.minimumHoldUntil() - time.nanoTime()));
+        long until = lock.isLeftToExpire()
+                ? Deadlines.later(lock.minimumHoldUntil(), lock.validity().validUntil())
+                : lock.minimumHoldUntil();
+        Duration remaining = Duration.ofNanos(Math.max(1, until - time.nanoTime()));
         String reason = "the backend cannot set its expiry";
         try {
             if (lock.hold().expireAfter(remaining, deadline)) {
@@ -96,20 +111,38 @@ final class DeferredReleases {
             Thread.currentThread().interrupt();
             reason = "the thread was interrupted";
         }
+        if (hasMinimum) {
+            warnAboutMinimumHold(lock, reason);
+        }
+        return keptByServer;
+    }
+
+    /** Only the first lock gets a warning, because the others have the same cause and remedy. */
+    private void warnAboutMinimumHold(HeldLock lock, String reason) {
+        Duration remaining = Duration.ofNanos(Math.max(1, lock.minimumHoldUntil() - time.nanoTime()));
         Log.LOGGER.log(
-                System.Logger.Level.WARNING,
+                warnedAtClose.getAndSet(true) ? System.Logger.Level.DEBUG : System.Logger.Level.WARNING,
                 "The client is closing with " + Durations.show(remaining)
                         + " left of the minimum hold time (holdAtLeast) of lock "
                         + lock + ", but " + reason + ". "
                         + (keptByServer ? "The lock stays taken until its lease expires" : "The lock is released early")
-                        + "; keep the client open for that time to avoid this");
-        return keptByServer;
+                        + ". The same applies to other such locks; keep the client open for that time to avoid this");
     }
 
     private void scheduleStep(HeldLock lock) {
         long nextCheck = time.nanoTime()
                 + (keptByServer ? CHECK_INTERVAL : lock.validity().renewalPeriod());
-        time.schedule(() -> executor.execute(() -> step(lock)), Deadlines.earlier(nextCheck, lock.minimumHoldUntil()));
+        time.schedule(() -> submitStep(lock), Deadlines.earlier(nextCheck, lock.minimumHoldUntil()));
+    }
+
+    private void submitStep(HeldLock lock) {
+        try {
+            executor.execute(() -> step(lock));
+        } catch (Throwable e) {
+            if (deferred.remove(lock)) {
+                loop.repair(lock);
+            }
+        }
     }
 
     private void step(HeldLock lock) {
@@ -117,8 +150,12 @@ final class DeferredReleases {
         if (!deferred.remove(lock)) {
             return;
         }
-        if (isLost(lock) || !defer(lock)) {
-            free.accept(lock);
+        try {
+            if (isLost(lock) || !defer(lock)) {
+                free.accept(lock);
+            }
+        } catch (Throwable e) {
+            loop.repair(lock);
         }
     }
 

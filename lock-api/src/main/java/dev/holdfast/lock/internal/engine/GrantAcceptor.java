@@ -52,10 +52,13 @@ final class GrantAcceptor {
         HeldLock lock = new HeldLock(config.time(), releaser, entry, attempt, grant.hold(), validity);
         LeaseHandle handle = lock.addHandle();
         HeldLock displaced = table.recordGrant(entry, attempt);
-        // Published before the hold begins, so that no loss can be published ahead of the grant.
-        lock.events().acquired();
         try {
-            attempt.beginHold(lock);
+            try {
+                // Published before the hold begins, so that no loss can be published ahead of the grant.
+                lock.events().acquired();
+            } finally {
+                attempt.beginHold(lock);
+            }
             if (displaced != null) {
                 displaced.lose(new LeaseLoss(
                         LeaseLoss.Cause.REVOKED, "the server granted the lock to another caller of this client"));

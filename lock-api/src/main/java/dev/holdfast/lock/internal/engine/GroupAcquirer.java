@@ -3,25 +3,29 @@ package dev.holdfast.lock.internal.engine;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.function.Function;
 
 /** Acquires several locks, all or none. Every client takes them in the order of their names, so groups cannot deadlock. */
 public final class GroupAcquirer {
+    /** How long past the wait limit a failed call may wait for its releases, which keeps it within rule W2. */
+    private static final long ROLLBACK_GRACE = Duration.ofMillis(200).toNanos();
+    /** The least time that a failed call waits for its releases. */
+    private static final long MIN_ROLLBACK_TIME = Duration.ofMillis(50).toNanos();
+
     private final LockEngine engine;
     private final TimeSource time;
-    private final Function<Lease, LeaseHandle> handleOf;
 
-    /** Creates an acquirer; {@code handleOf} reaches the package-private handle of a lease. */
-    public GroupAcquirer(LockEngine engine, TimeSource time, Function<Lease, LeaseHandle> handleOf) {
+    /** Creates an acquirer. */
+    public GroupAcquirer(LockEngine engine) {
         this.engine = engine;
-        this.time = time;
-        this.handleOf = handleOf;
+        this.time = engine.config().time();
     }
 
     /** Acquires all locks, by default waiting for 10 seconds in total. */
@@ -41,9 +45,14 @@ public final class GroupAcquirer {
                 .filter(nanos -> nanos >= 0)
                 .min()
                 .orElse(emptyIfBusy ? 0 : LockEngine.DEFAULT_WAIT);
-        long deadline = time.nanoTime() + wait;
-        List<Lease> leases = new ArrayList<>();
+        long startedAt = time.nanoTime();
+        long deadline = startedAt + wait;
+        List<Lease> leases = new ArrayList<>(sorted.size());
         boolean complete = false;
+        // A short wait may take an operation timeout (rule W1).
+        long limit = Deadlines.later(
+                deadline + ROLLBACK_GRACE,
+                new RetryPolicy(time, engine.config().operationTimeout(), startedAt, wait).firstResponseDeadline());
         try {
             for (RequestSpec request : sorted) {
                 RequestSpec bounded =
@@ -58,10 +67,28 @@ public final class GroupAcquirer {
             leases.forEach(Lease::ensureHeld);
             complete = true;
             return Optional.of(leases);
+        } catch (InterruptedException e) {
+            limit = time.nanoTime();
+            throw e;
         } finally {
-            for (int i = leases.size() - 1; i >= 0 && !complete; i--) {
-                handleOf.apply(leases.get(i)).rollBack();
+            if (!complete) {
+                rollBack(leases, limit);
             }
+        }
+    }
+
+    private void rollBack(List<Lease> leases, long limit) {
+        leases.forEach(lease -> engine.handleOf(lease).withhold());
+        long deadline = Deadlines.later(limit, time.nanoTime() + MIN_ROLLBACK_TIME);
+        engine.releaseAll(leases, Deadlines.earlier(deadline, engine.config().operationDeadline()));
+    }
+
+    /** Releases the leases of a group concurrently, within one operation timeout. */
+    public void release(List<Lease> leases) {
+        if (leases.size() == 1) {
+            leases.get(0).close();
+        } else {
+            engine.releaseAll(leases, engine.config().operationDeadline());
         }
     }
 

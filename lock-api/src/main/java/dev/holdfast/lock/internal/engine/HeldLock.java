@@ -7,6 +7,7 @@ import dev.holdfast.lock.internal.event.EventSequencer;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,16 +20,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * A granted lock: its state, its expiry and the reentrant leases that share it.
  *
- * <p>The state leaves {@code HELD} exactly once, by compare-and-set. The thread that wins that transition is
- * responsible for freeing the lock. This class is thread-safe, and its monitor is never held while blocking.
+ * <p>The state leaves {@code HELD} exactly once. The thread that makes that transition is responsible for freeing the
+ * lock, and asks for a repair if it fails. This class is thread-safe.
  */
-final class HeldLock {
+final class HeldLock extends Repairable {
     private enum State {
         HELD,
         LOST,
         RELEASED,
         /** Released by closing the client. */
-        CLOSED
+        CLOSED,
+        /** Lost by closing the client while a body still ran, so the lock is left to expire. */
+        LEFT_TO_EXPIRE
     }
 
     private enum Delivery {
@@ -45,13 +48,21 @@ final class HeldLock {
     private final LeaseValidity validity;
     private final long minimumHoldUntil;
 
-    private final AtomicReference<State> state = new AtomicReference<>(State.HELD);
     private final AtomicReference<Delivery> delivery = new AtomicReference<>(Delivery.PENDING);
-    private final CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
-    /** One handle for each lease that has not been released. Guarded by this object's monitor. */
+
+    // Guards all writes to the fields below, and all access to the handles.
+    private final Mutex mutex = new Mutex();
+    /** One handle for each lease that has not been released. */
     private final List<LeaseHandle> handles = new ArrayList<>(1);
 
+    private volatile State state = State.HELD;
+    /** Why the hold ended, unless its holder released it. Written before the state. */
+    private volatile @Nullable LeaseLoss loss;
+
+    private volatile @Nullable LossListeners listeners;
     private volatile @Nullable CompletableFuture<Void> renewalInFlight;
+    private @Nullable Thread renewingThread;
+
     private volatile @Nullable Throwable renewalFailure;
 
     // Maintained by the RenewalSchedule.
@@ -93,9 +104,9 @@ final class HeldLock {
         if (isOpen()) {
             loseIfExpired(time.nanoTime());
         }
-        return switch (Objects.requireNonNull(state.get())) {
+        return switch (state) {
             case HELD -> LeaseState.HELD;
-            case LOST -> LeaseState.LOST;
+            case LOST, LEFT_TO_EXPIRE -> LeaseState.LOST;
             case RELEASED, CLOSED -> LeaseState.RELEASED;
         };
     }
@@ -112,11 +123,15 @@ final class HeldLock {
 
     /** Returns whether no thread has ended the hold yet. Its lease may have expired unnoticed. */
     boolean isOpen() {
-        return state.get() == State.HELD;
+        return state == State.HELD;
     }
 
     boolean wasClosedWithClient() {
-        return state.get() == State.CLOSED;
+        return state == State.CLOSED;
+    }
+
+    boolean isLeftToExpire() {
+        return state == State.LEFT_TO_EXPIRE;
     }
 
     Duration remaining() {
@@ -131,40 +146,76 @@ final class HeldLock {
         return true;
     }
 
+    private boolean end(State ended, @Nullable LeaseLoss reason) {
+        mutex.lock();
+        try {
+            if (state != State.HELD) {
+                return false;
+            }
+            loss = reason;
+            state = ended;
+            return true;
+        } finally {
+            mutex.unlock();
+        }
+    }
+
     /** Ends the hold as lost, unless it has ended already. */
     void lose(LeaseLoss reason) {
-        if (!state.compareAndSet(State.HELD, State.LOST)) {
-            return;
+        if (end(State.LOST, reason)) {
+            releaser.finishOrRepair(this);
         }
-        try {
-            releaser.afterLoss(this, reason);
-        } finally {
-            loss.complete(reason);
-        }
+    }
+
+    @Override
+    void repair() {
+        releaser.finishInBackground(this);
+    }
+
+    /** Returns why the hold ended, or null if it is held or its holder released it. */
+    @Nullable
+    LeaseLoss loss() {
+        return loss;
     }
 
     /** Runs the action on a background thread when the lock is lost, or at once if it is lost already. */
     void whenLost(Consumer<LeaseLoss> action) {
-        var unused = loss.thenAcceptAsync(action, time::execute);
+        mutex.run(() -> {
+            LossListeners all = Objects.requireNonNullElseGet(listeners, () -> new LossListeners(time));
+            all.add(action);
+            listeners = all;
+        });
+        callListeners();
     }
 
-    String lossDetail() {
-        LeaseLoss reason = loss.getNow(null);
-        return reason == null ? "it was lost" : reason.detail();
+    /** Starts the loss listeners that have not been called yet, if the lock is lost. */
+    void callListeners() {
+        LeaseLoss reason = loss;
+        LossListeners all = listeners;
+        if (reason != null && all != null) {
+            all.call(reason);
+        }
+    }
+
+    /** Returns a future that completes when the loss listeners that were started have returned. */
+    CompletableFuture<Void> whenListenersReturned() {
+        LossListeners all = listeners;
+        return all == null ? CompletableFuture.completedFuture(null) : all.whenReturned();
+    }
+
+    /** Returns whether another live thread runs a body, or holds a {@code Lock} view, under this lock. */
+    boolean protectsAnotherThread() {
+        return isValid() && mutex.get(() -> handles.stream().anyMatch(LeaseHandle::protectsAnotherThread));
     }
 
     /** Ends the hold because the client is closing. If this returns true, the caller must free the lock. */
-    boolean markClosed() {
-        return isHeld() && state.compareAndSet(State.HELD, State.CLOSED);
+    boolean markClosed(LeaseLoss reason) {
+        return isHeld() && end(protectsAnotherThread() ? State.LEFT_TO_EXPIRE : State.CLOSED, reason);
     }
 
-    private boolean markReleased() {
-        return isHeld() && state.compareAndSet(State.HELD, State.RELEASED);
-    }
-
-    synchronized LeaseHandle addHandle() {
+    LeaseHandle addHandle() {
         LeaseHandle handle = new LeaseHandle(this);
-        handles.add(handle);
+        mutex.run(() -> handles.add(handle));
         return handle;
     }
 
@@ -172,24 +223,31 @@ final class HeldLock {
      * Adds a handle if this owner holds the lock, and returns null otherwise. The check and the addition are atomic, so
      * that the release of the last handle cannot come between them.
      */
-    synchronized @Nullable LeaseHandle reenter(Object owner) {
-        return !handles.isEmpty() && owner.equals(attempt.caller().owner()) && isValid() ? addHandle() : null;
+    @Nullable
+    LeaseHandle reenter(Object owner) {
+        return mutex.get(
+                () -> !handles.isEmpty() && owner.equals(attempt.caller().owner()) && isValid() ? addHandle() : null);
     }
 
-    /** Removes a handle. Removing the last one releases the lock. */
-    ReleaseOutcome release(LeaseHandle handle) {
+    /** Removes a handle. Returns true if that ended the hold, in which case the caller must free the lock. */
+    boolean removeHandle(LeaseHandle handle) {
         boolean last;
-        synchronized (this) {
+        mutex.lock();
+        try {
             handles.remove(handle);
             last = handles.isEmpty();
             if (!last && isValid()) {
                 handle.markDetached();
             }
+        } finally {
+            mutex.unlock();
         }
-        if (last) {
-            return markReleased() ? releaser.release(this) : ReleaseOutcome.NOT_HELD;
-        }
-        return isHeld() ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
+        return isHeld() && last && end(State.RELEASED, null);
+    }
+
+    /** Frees the lock after {@link #removeHandle} has ended the hold. */
+    ReleaseOutcome free() {
+        return releaser.release(this);
     }
 
     long minimumHoldUntil() {
@@ -212,9 +270,14 @@ final class HeldLock {
     }
 
     /** Cancels the minimum hold time, unless the handle only reentered a lock that another lease holds. */
-    synchronized void withholdIfOnly(LeaseHandle handle) {
-        if (handles.equals(List.of(handle))) {
-            delivery.set(Delivery.WITHHELD);
+    void withholdIfOnly(LeaseHandle handle) {
+        mutex.lock();
+        try {
+            if (handles.size() == 1 && handles.contains(handle)) {
+                delivery.set(Delivery.WITHHELD);
+            }
+        } finally {
+            mutex.unlock();
         }
     }
 
@@ -223,25 +286,34 @@ final class HeldLock {
         return delivery.get() == Delivery.DELIVERED;
     }
 
-    /** Marks a renewal as in flight. Returns false if the hold has ended or another renewal is in flight. */
+    /**
+     * Marks a renewal by the current thread as in flight, so that a later release waits for it. Returns false if the
+     * hold has ended or another renewal is in flight.
+     */
     boolean beginRenewal() {
-        synchronized (this) {
+        return mutex.get(() -> {
             if (renewalInFlight != null || !isOpen()) {
                 return false;
             }
             renewalInFlight = new CompletableFuture<>();
-        }
-        // A concurrent release either sees the renewal and waits for it, or is seen here.
-        if (isOpen()) {
+            renewingThread = Thread.currentThread();
             return true;
-        }
-        endRenewal();
-        return false;
+        });
     }
 
+    /** Ends the current thread's renewal, if it has one. */
     void endRenewal() {
-        CompletableFuture<Void> finished = renewalInFlight;
-        renewalInFlight = null;
+        CompletableFuture<Void> finished = null;
+        mutex.lock();
+        try {
+            if (renewingThread == Thread.currentThread()) {
+                finished = renewalInFlight;
+                renewalInFlight = null;
+                renewingThread = null;
+            }
+        } finally {
+            mutex.unlock();
+        }
         if (finished != null) {
             finished.complete(null);
         }

@@ -22,6 +22,10 @@ public final class LeaseHandle {
     /** Whether this handle was released while other handles kept the lock, so that a later loss does not concern it. */
     private volatile boolean detached;
 
+    private volatile boolean hasLossListener;
+    /** The thread that runs a body or holds a {@code Lock} view under this lease, if there is one. */
+    private volatile @Nullable Thread bodyThread;
+
     /** A phantom reference is enqueued only if it is reachable itself, and this field keeps it so. */
     @SuppressWarnings("UnusedVariable")
     private volatile @Nullable Reference<?> leakReference;
@@ -61,13 +65,15 @@ public final class LeaseHandle {
         return state() == LeaseState.HELD ? lock.remaining() : Duration.ZERO;
     }
 
-    /** Describes why the lock was lost. */
-    public String lossDetail() {
-        return lock.lossDetail();
+    /** Describes why the lease was lost or closed with its client, or returns the fallback if it was neither. */
+    public String lossDetail(String fallback) {
+        LeaseLoss loss = lock.loss();
+        return loss == null || detached ? fallback : loss.detail();
     }
 
     /** Calls the listener on a background thread if the lock is lost while this lease holds it. */
     public void onLost(Consumer<? super LeaseLoss> listener) {
+        hasLossListener = true;
         lock.whenLost(reason -> {
             if (detached) {
                 return;
@@ -85,17 +91,45 @@ public final class LeaseHandle {
 
     /** Releases this lease. Only the first call has an effect. */
     public ReleaseOutcome release() {
-        return released.compareAndSet(false, true) ? lock.release(this) : ReleaseOutcome.NOT_HELD;
+        if (!released.compareAndSet(false, true)) {
+            return ReleaseOutcome.NOT_HELD;
+        }
+        if (lock.removeHandle(this)) {
+            return lock.free();
+        }
+        return detached ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
     }
 
-    /** Releases a lease that never reached the application, so that its minimum hold time does not apply. */
-    void rollBack() {
+    /** Releases this lease without a request. Returns the lock if the caller must now free it, and else null. */
+    @Nullable
+    HeldLock beginRelease() {
+        return released.compareAndSet(false, true) && lock.removeHandle(this) ? lock : null;
+    }
+
+    /** Cancels the minimum hold time of a lease that never reached the application. */
+    void withhold() {
         lock.withholdIfOnly(this);
+    }
+
+    /** Releases a lease that never reached the application. */
+    void rollBack() {
+        withhold();
         release();
     }
 
-    boolean isReleased() {
-        return released.get();
+    /** Returns whether the lease has to be released once it is unreachable. A loss listener shows that it is in use. */
+    boolean canLeak() {
+        return !released.get() && !hasLossListener && lock.isOpen();
+    }
+
+    /** Records that the current thread runs application code under this lease until it releases the lease. */
+    void beginBody() {
+        bodyThread = Thread.currentThread();
+    }
+
+    boolean protectsAnotherThread() {
+        Thread thread = bodyThread;
+        return thread != null && thread != Thread.currentThread() && thread.isAlive();
     }
 
     void markDetached() {

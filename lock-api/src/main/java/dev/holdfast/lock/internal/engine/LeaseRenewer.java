@@ -10,6 +10,8 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -18,7 +20,7 @@ import java.util.List;
  * <p>Each lock is renewed, or only checked if its lease is fixed, after a third of the time that the backend
  * guarantees. Only a confirmed renewal extends a lease, and a lease expires on time even while a renewal hangs.
  */
-final class LeaseRenewer {
+final class LeaseRenewer implements MaintenanceLoop.Job {
     /** The number of renewals in one request, for a backend that implements {@link RenewTogether}. */
     private static final int BATCH_SIZE = 256;
 
@@ -28,20 +30,20 @@ final class LeaseRenewer {
 
     private final TimeSource time;
     private final LockBackend backend;
-    private final Runnable housekeeping;
     private final long operationTimeout;
     private final RenewalSchedule schedule;
     private final BoundedExecutor renewals;
     /** Checks of fixed leases have their own threads, because there may be many and they must not delay renewals. */
     private final BoundedExecutor checks;
 
-    /** @param housekeeping runs on the timer thread whenever the schedule fires; must not block */
-    LeaseRenewer(EngineConfig config, LockBackend backend, Runnable housekeeping) {
+    /** The locks taken from the schedule. After a failed run they stay here for the next one. */
+    private final List<HeldLock> due = new ArrayList<>();
+
+    LeaseRenewer(EngineConfig config, LockBackend backend, MaintenanceLoop loop) {
         this.time = config.time();
         this.backend = backend;
         this.operationTimeout = config.operationTimeout();
-        this.housekeeping = housekeeping;
-        this.schedule = new RenewalSchedule(time, this::onTimer);
+        this.schedule = new RenewalSchedule(loop);
         this.renewals = new BoundedExecutor(time, THREADS);
         this.checks = new BoundedExecutor(time, THREADS);
     }
@@ -55,11 +57,6 @@ final class LeaseRenewer {
         schedule.remove(lock);
     }
 
-    /** Stops all renewals for good. */
-    void close() {
-        schedule.close();
-    }
-
     private void scheduleAt(HeldLock lock, long dueAt) {
         schedule.put(lock, Deadlines.earlier(dueAt, lock.validity().validUntil()));
         removeIfEnded(lock);
@@ -67,7 +64,7 @@ final class LeaseRenewer {
 
     /**
      * Covers a hold that ended, and was removed, just before it was put into the schedule. A lock that has expired
-     * unnoticed stays scheduled, so that the timer reports its loss.
+     * unnoticed stays scheduled, so that the loop reports its loss.
      */
     private void removeIfEnded(HeldLock lock) {
         if (!lock.isOpen()) {
@@ -75,37 +72,49 @@ final class LeaseRenewer {
         }
     }
 
-    private void onTimer() {
-        long now = time.nanoTime();
+    @Override
+    public long run(long now) {
+        schedule.takeDue(now, due);
+        // This also reports the locks that have expired, whether or not the rest succeeds.
+        due.removeIf(lock -> !lock.isHeld());
+        startRenewals(now);
+        for (HeldLock lock : due) {
+            // Until the renewal is confirmed, the expiry is the lock's next event.
+            schedule.putIfAbsent(lock, lock.validity().validUntil());
+            removeIfEnded(lock);
+        }
+        due.clear();
+        return schedule.nextDelay(now);
+    }
+
+    private void startRenewals(long now) {
         List<HeldLock> urgent = new ArrayList<>();
         List<HeldLock> regular = new ArrayList<>();
-        for (HeldLock lock : schedule.takeDue(now)) {
+        for (HeldLock lock : due) {
             LeaseValidity validity = lock.validity();
-            long expiry = validity.validUntil();
-            boolean dueForExpiry = lock.dueAt + Math.min(MIN_RETRY_DELAY, validity.renewalPeriod()) - expiry >= 0;
-            // Until the renewal is confirmed, the expiry is the lock's next event.
-            schedule.putIfAbsent(lock, expiry);
-            if (lock.isHeld() && !dueForExpiry && lock.renewalInFlight() == null) {
-                if (!validity.needsRenewal()) {
-                    checks.execute(() -> renew(lock));
-                } else if (!(backend instanceof RenewTogether)) {
-                    renewals.execute(() -> renew(lock));
-                } else {
-                    (requestDeadline(lock, now) - now < operationTimeout ? urgent : regular).add(lock);
-                }
+            boolean dueForExpiry =
+                    lock.dueAt + Math.min(MIN_RETRY_DELAY, validity.renewalPeriod()) - validity.validUntil() >= 0;
+            if (dueForExpiry || lock.renewalInFlight() != null) {
+                continue;
             }
-            removeIfEnded(lock);
+            if (!validity.needsRenewal()) {
+                checks.execute(() -> renew(lock));
+            } else if (!(backend instanceof RenewTogether)) {
+                renewals.execute(() -> renew(lock));
+            } else {
+                (requestDeadline(lock, now) - now < operationTimeout ? urgent : regular).add(lock);
+            }
         }
         // Urgent renewals go first and separately, so that their short deadlines do not apply to the others.
         submitBatches(urgent);
         submitBatches(regular);
-        Failures.logIfThrown("Housekeeping", housekeeping);
     }
 
-    private void submitBatches(List<HeldLock> due) {
+    private void submitBatches(List<HeldLock> locks) {
         if (backend instanceof RenewTogether batching) {
-            for (int from = 0; from < due.size(); from += BATCH_SIZE) {
-                List<HeldLock> batch = due.subList(from, Math.min(from + BATCH_SIZE, due.size()));
+            for (int from = 0; from < locks.size(); from += BATCH_SIZE) {
+                HeldLock[] batch = locks.subList(from, Math.min(from + BATCH_SIZE, locks.size()))
+                        .toArray(HeldLock[]::new);
                 renewals.execute(() -> renewBatch(batching, batch));
             }
         }
@@ -118,30 +127,55 @@ final class LeaseRenewer {
     }
 
     private void renew(HeldLock lock) {
-        if (!lock.beginRenewal()) {
-            return;
-        }
-        long now = time.nanoTime();
-        HoldState state;
         try {
-            long deadline = requestDeadline(lock, now);
-            if (lock.validity().needsRenewal()) {
-                lock.attempt().recordRequest(now);
-                state = lock.hold().renew(lock.attempt().lease(), deadline);
-            } else {
-                state = lock.hold().check(deadline);
+            if (lock.beginRenewal()) {
+                onResult(lock, send(lock));
             }
         } catch (Throwable e) {
-            state = new HoldState.Unknown(e);
+            retryAfterFailure(lock);
+            throw e;
         }
-        onResult(lock, state);
     }
 
-    private void renewBatch(RenewTogether batching, List<HeldLock> due) {
-        List<HeldLock> batch = due.stream().filter(HeldLock::beginRenewal).toList();
-        if (batch.isEmpty()) {
-            return;
+    private void renewBatch(RenewTogether batching, HeldLock[] locks) {
+        try {
+            List<HeldLock> batch =
+                    Arrays.stream(locks).filter(HeldLock::beginRenewal).toList();
+            if (!batch.isEmpty()) {
+                List<HoldState> states = send(batching, batch);
+                for (int i = 0; i < batch.size(); i++) {
+                    onResult(batch.get(i), states.get(i));
+                }
+            }
+        } catch (Throwable e) {
+            for (HeldLock lock : locks) {
+                retryAfterFailure(lock);
+            }
+            throw e;
         }
+    }
+
+    /** Schedules another renewal after a failure in the engine itself. Needs no memory, because the heap may be full. */
+    private void retryAfterFailure(HeldLock lock) {
+        lock.endRenewal();
+        scheduleAt(lock, time.nanoTime() + 5 * MIN_RETRY_DELAY);
+    }
+
+    private HoldState send(HeldLock lock) {
+        long now = time.nanoTime();
+        try {
+            long deadline = requestDeadline(lock, now);
+            if (!lock.validity().needsRenewal()) {
+                return lock.hold().check(deadline);
+            }
+            lock.attempt().recordRequest(now);
+            return lock.hold().renew(lock.attempt().lease(), deadline);
+        } catch (Throwable e) {
+            return new HoldState.Unknown(e);
+        }
+    }
+
+    private List<HoldState> send(RenewTogether batching, List<HeldLock> batch) {
         long now = time.nanoTime();
         long deadline = now + operationTimeout;
         List<RenewTogether.Renewal> requests = new ArrayList<>(batch.size());
@@ -150,20 +184,16 @@ final class LeaseRenewer {
             lock.attempt().recordRequest(now);
             requests.add(new RenewTogether.Renewal(lock.hold(), lock.attempt().lease()));
         }
-        List<HoldState> states;
         try {
-            states = batching.renew(requests, deadline);
+            List<HoldState> states = batching.renew(requests, deadline);
             if (states.size() != batch.size()) {
                 throw new IllegalStateException(
                         "The backend returned " + states.size() + " results for " + batch.size() + " renewals");
             }
+            return states;
         } catch (Throwable e) {
             // Any exception, even one caused by a bug in the backend, leaves the outcome unknown.
-            HoldState unknown = new HoldState.Unknown(e);
-            states = batch.stream().map(lock -> unknown).toList();
-        }
-        for (int i = 0; i < batch.size(); i++) {
-            onResult(batch.get(i), states.get(i));
+            return Collections.nCopies(batch.size(), new HoldState.Unknown(e));
         }
     }
 

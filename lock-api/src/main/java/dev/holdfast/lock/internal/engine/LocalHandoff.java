@@ -65,7 +65,7 @@ final class LocalHandoff {
         if (backend instanceof QueueNext queueing) {
             return (from, to, deadline) -> Optional.of(queueing.releaseAndQueue(from, to, deadline));
         }
-        // A direct handover would overtake the waiters of other clients, so it is ruled out where the server is fair.
+        // A direct handoff would overtake the waiters of other clients, so it is ruled out where the server is fair.
         if (backend instanceof HandOver handing
                 && backend.observed().effective().fairness() == Fairness.NONE
                 && holder.attempt().handoffBudget().allowsHandoff()) {
@@ -99,7 +99,7 @@ final class LocalHandoff {
         return ReleaseOutcome.RELEASED;
     }
 
-    /** Gives the waiter its turn, together with the outcome. */
+    /** Gives the waiter its turn, together with the outcome. An earlier wake-up would take CPU time from the handoff. */
     void wakeWaiter() {
         Place place = waiterPlace();
         next.giveTurn(place == null ? null : new QueuePosition(next.attempt(), place, tokenFloor));

@@ -25,6 +25,8 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -38,20 +40,26 @@ public final class LockEngine {
     static final long DEFAULT_WAIT = Duration.ofSeconds(10).toNanos();
 
     private final EngineConfig config;
-    private final LockTable table = new LockTable();
+    private final ClientState client;
+    private final LockTable table;
     private final ListenerRegistry listeners;
     private final Connector connector;
     private final LockAdmin admin;
+    private final Function<Lease, LeaseHandle> handleOf;
 
-    private LockEngine(BackendOpener opener, Function<LeaseHandle, Lease> leaseFactory) {
+    private LockEngine(
+            BackendOpener opener, Function<LeaseHandle, Lease> leaseFactory, Function<Lease, LeaseHandle> handleOf) {
+        this.handleOf = handleOf;
         config = opener.config();
-        listeners = new ListenerRegistry(config.time());
+        client = ClientState.create(config.time());
+        table = client.table();
+        listeners = client.listeners();
         connector = new Connector(config, () -> opener.open((backend, atOpen) -> wire(backend, atOpen, leaseFactory)));
         admin = new LockAdmin(config, opener.provider().scheme(), connector, table);
     }
 
     private Connection wire(LockBackend backend, Observed atOpen, Function<LeaseHandle, Lease> leaseFactory) {
-        return Connection.wire(config, backend, atOpen, table, listeners, leaseFactory);
+        return Connection.wire(config, backend, atOpen, client, leaseFactory);
     }
 
     /**
@@ -60,6 +68,7 @@ public final class LockEngine {
      *
      * @param advisory requirements that only cause a warning if they are not met
      * @param leaseFactory wraps a handle in the public lease, whose constructor the engine cannot reach
+     * @param handleOf unwraps such a lease
      */
     public static LockEngine open(
             LockProvider provider,
@@ -67,7 +76,8 @@ public final class LockEngine {
             TimeSource time,
             List<Require> requires,
             List<Require> advisory,
-            Function<LeaseHandle, Lease> leaseFactory) {
+            Function<LeaseHandle, Lease> leaseFactory,
+            Function<Lease, LeaseHandle> handleOf) {
         SpiLevel.requireCompatible(provider);
         LockOptions options = given;
         try {
@@ -84,7 +94,7 @@ public final class LockEngine {
                     reader.get(LockOptions.OPERATION_TIMEOUT).toNanos(),
                     reader.get(LockOptions.CLOSE_TIMEOUT).toNanos());
             BackendOpener opener = new BackendOpener(provider, config, allRequires, advisory);
-            LockEngine engine = new LockEngine(opener, leaseFactory);
+            LockEngine engine = new LockEngine(opener, leaseFactory, handleOf);
             if (isLazy(provider, reader)) {
                 reader.finish();
                 opener.requireMet(new Observed(declared, List.of()));
@@ -114,13 +124,13 @@ public final class LockEngine {
 
     /** Acquires a lock, by default without waiting. Returns empty if the lock stays busy. */
     public Optional<Lease> tryAcquire(RequestSpec request) throws InterruptedException {
-        return Optional.ofNullable(acquireOrNull(request, request.waitNanosOr(0)));
+        return Optional.ofNullable(acquireOrNull(request, request.waitNanosOr(0), false));
     }
 
     /** Acquires a lock, by default waiting for 10 seconds. Throws {@link LockTimeoutException} if the lock stays busy. */
     public Lease acquire(RequestSpec request) throws InterruptedException {
         long waitNanos = request.waitNanosOr(DEFAULT_WAIT);
-        Lease lease = acquireOrNull(request, waitNanos);
+        Lease lease = acquireOrNull(request, waitNanos, false);
         if (lease == null) {
             throw new LockTimeoutException("Timed out after " + Durations.show(Duration.ofNanos(waitNanos))
                     + " waiting for lock " + Names.quoted(request.name())
@@ -132,21 +142,91 @@ public final class LockEngine {
         return lease;
     }
 
-    /** Runs an acquire operation and reports its failure, if any, to the listeners. */
-    private @Nullable Lease acquireOrNull(RequestSpec request, long waitNanos) throws InterruptedException {
+    /** Acquires a lock like {@link #acquire} for a body on the current thread, which closing the client waits for. */
+    public Lease acquireForBody(RequestSpec request) throws InterruptedException {
+        Lease lease = acquire(request);
+        beginBody(lease);
+        return lease;
+    }
+
+    /** A client that is closing either sees the body and waits for it, or is seen here. */
+    private void beginBody(Lease lease) {
+        LeaseHandle handle = handleOf.apply(lease);
+        handle.beginBody();
+        if (table.isClosed()) {
+            client.views().remove(handle);
+            handle.rollBack();
+            throw Failures.clientClosed(config);
+        }
+    }
+
+    /** Locks a {@code Lock} view for the current thread, or reenters it. Returns false if the lock stays busy. */
+    public boolean lockView(RequestSpec request) throws InterruptedException {
+        if (client.views().reenter(request.name())) {
+            return true;
+        }
+        Lease lease = acquireOrNull(request, request.waitNanosOr(0), true);
+        if (lease != null) {
+            beginBody(lease);
+        }
+        return lease != null;
+    }
+
+    /** Unlocks a {@code Lock} view, and at the last unlock releases its lease like {@link #releaseAfterBody}. */
+    public void unlockView(String name) {
+        Lease lease = client.views().exit(name);
+        if (lease != null) {
+            releaseAfterBody(lease);
+        }
+    }
+
+    /** Acquires the lock, and gives it back to wait for as long as another thread is still inside its view. */
+    private @Nullable Lease acquireOrNull(RequestSpec request, long waitNanos, boolean forView)
+            throws InterruptedException {
+        long startedAt = config.time().nanoTime();
+        ViewHolds views = client.views();
+        ViewHolds.Holder inside = views.staleHolder(request.name());
+        while (true) {
+            Lease lease = runOperation(request, startedAt, waitNanos, inside);
+            if (lease == null) {
+                return null;
+            }
+            LeaseHandle handle = handleOf.apply(lease);
+            try {
+                inside = forView ? views.enter(lease, handle) : views.earlierHolder(handle);
+            } catch (Throwable e) {
+                handle.rollBack();
+                throw e;
+            }
+            if (inside == null) {
+                return lease;
+            }
+            handle.rollBack();
+        }
+    }
+
+    /**
+     * Runs an acquire operation and reports its failure, if any, to the listeners.
+     *
+     * @param inside a thread that must leave the lock's view first, or null
+     */
+    private @Nullable Lease runOperation(
+            RequestSpec request, long startedAt, long waitNanos, ViewHolds.@Nullable Holder inside)
+            throws InterruptedException {
         if (table.isClosed()) {
             throw Failures.clientClosed(config);
         }
         EventSequencer events = listeners.beginCall(request.name());
         try {
-            long startedAt = config.time().nanoTime();
             Connection connection = connector.await(startedAt, waitNanos);
             connection.guarantees().requireMet();
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            Lease lease =
-                    new AcquireOperation(connection.acquireContext(), request, startedAt, waitNanos, events).run();
+            client.loop().start(startedAt);
+            AcquireOperation operation =
+                    new AcquireOperation(connection.acquireContext(), request, startedAt, waitNanos, events);
+            Lease lease = inside == null || awaitExit(inside, startedAt + waitNanos, events) ? operation.run() : null;
             if (lease == null) {
                 events.failed(LockListener.Failure.BUSY);
             }
@@ -161,6 +241,19 @@ public final class LockEngine {
         } finally {
             listeners.endCall(events);
         }
+    }
+
+    /** Returns whether the thread has left its view by the deadline. */
+    private boolean awaitExit(ViewHolds.Holder inside, long deadline, EventSequencer events)
+            throws InterruptedException {
+        if (!Deadlines.hasPassed(config.time(), deadline)) {
+            events.contended();
+            config.time().awaitAny(deadline, inside.left, connector.whenClosed());
+        }
+        if (connector.whenClosed().isDone()) {
+            throw Failures.clientClosed(config);
+        }
+        return inside.left.isDone();
     }
 
     private LockListener.Failure classify(Throwable failure) {
@@ -184,23 +277,49 @@ public final class LockEngine {
      *
      * @throws LeaseLostException if the lock was not held throughout
      */
-    public void releaseAfterBody(LeaseHandle lease) {
+    public void releaseAfterBody(Lease held) {
+        LeaseHandle lease = handleOf.apply(held);
         LeaseState before = lease.state();
         boolean closedByAnotherThread = lease.wasClosedWithClient()
                 && !Objects.requireNonNull(connector.current()).shutdown().ranOnCurrentThread();
-        ReleaseOutcome outcome = lease.release();
-        String reason;
-        if (before == LeaseState.LOST) {
-            reason = lease.lossDetail();
-        } else if (closedByAnotherThread || (before == LeaseState.HELD && outcome == ReleaseOutcome.NOT_HELD)) {
-            reason = table.isClosed()
-                    ? "the client was closed, which released the lock"
-                    : "the release found that this lease no longer held the lock";
-        } else {
+        ReleaseOutcome outcome;
+        try {
+            outcome = lease.release();
+        } finally {
+            // The lease must not be collected, and reported as leaked, before it is released.
+            Reference.reachabilityFence(held);
+        }
+        if (before != LeaseState.LOST
+                && !closedByAnotherThread
+                && (before != LeaseState.HELD || outcome != ReleaseOutcome.NOT_HELD)) {
             return;
         }
+        String reason = lease.lossDetail("the release found that this lease no longer held the lock");
         throw new LeaseLostException("Lock " + Names.quoted(lease.name())
                 + " was lost while the body ran, so another owner may have held it at the same time: " + reason);
+    }
+
+    /** Releases leases concurrently, and returns by the deadline. The rest is left to the background cleanup. */
+    void releaseAll(List<Lease> leases, long deadline) {
+        Connection connection = connector.current();
+        try {
+            if (connection != null) {
+                connection
+                        .acquireContext()
+                        .releaser()
+                        .releaseAll(leases.stream().map(handleOf).toList(), deadline);
+            }
+        } finally {
+            Reference.reachabilityFence(leases);
+        }
+    }
+
+    EngineConfig config() {
+        return config;
+    }
+
+    LeaseHandle handleOf(Lease lease) {
+        return handleOf.apply(lease);
     }
 
     /** Adds a listener for the calls that begin from now on. */
@@ -246,7 +365,7 @@ public final class LockEngine {
         if (connection != null) {
             connection.shutdown().run();
         } else {
-            Shutdown.runUnconnected(config, table, listeners);
+            Shutdown.runUnconnected(config, client);
         }
     }
 

@@ -9,12 +9,12 @@ import org.jspecify.annotations.Nullable;
  * Decides which callers of this client may contend for one lock at the server. That right is called a turn; it lasts
  * from the first request to the end of the hold. Other callers wait in the order of their calls.
  *
- * <p>Everything except {@link #subscription()} is guarded by the mutex of the {@link LockTable}.
+ * <p>Everything except {@link #subscription()} is guarded by the mutex of the {@link LockTable}. Each method allocates
+ * before it changes anything, so that a full heap cannot lose a turn.
  */
 final class LockEntry {
     private final int maxTurns;
     private final ReleaseSubscription subscription = new ReleaseSubscription();
-    private int turns;
     /** The holder or, if there is none, the first contender. */
     private @Nullable Attempt current;
     /** Null until there is a second caller, or until a request ends without a grant. */
@@ -48,8 +48,9 @@ final class LockEntry {
         } else if (hasWaiters() || !hasFreeTurn()) {
             return addWaiter(attempt, deadline);
         }
+        Admission turn = new Admission.Turn(this);
         addTurn(attempt);
-        return new Admission.Turn(this);
+        return turn;
     }
 
     private Waiter addWaiter(Attempt attempt, long deadline) {
@@ -95,9 +96,8 @@ final class LockEntry {
     }
 
     private Waiter admitFirstWaiter() {
-        Waiter next = queue().waiters.remove();
-        addTurn(next.attempt());
-        return next;
+        addTurn(queue().waiters.element().attempt());
+        return queue().waiters.remove();
     }
 
     /**
@@ -114,7 +114,6 @@ final class LockEntry {
     }
 
     void addTurn(Attempt attempt) {
-        turns++;
         if (current == null) {
             current = attempt;
         } else {
@@ -122,16 +121,12 @@ final class LockEntry {
         }
     }
 
+    /** Ends the attempt's turn, if it has one. */
     void removeTurn(Attempt attempt) {
-        unlink(attempt);
-        turns--;
-    }
-
-    private void unlink(Attempt attempt) {
         if (current == attempt) {
             current = null;
-        } else {
-            queue().contenders.remove(attempt);
+        } else if (queue != null) {
+            queue.contenders.remove(attempt);
         }
     }
 
@@ -166,16 +161,13 @@ final class LockEntry {
         if (previous == attempt) {
             return null;
         }
-        unlink(attempt);
+        removeTurn(attempt);
         current = attempt;
         if (previous == null) {
             return null;
         }
-        if (previous.holdsLock()) {
-            return previous.heldLock();
-        }
         queue().contenders.add(previous);
-        return null;
+        return previous.holdsLock() ? previous.heldLock() : null;
     }
 
     WaitQueue.Status status() {
@@ -195,7 +187,7 @@ final class LockEntry {
     }
 
     boolean isUnused() {
-        return turns == 0;
+        return current == null && (queue == null || (queue.contenders.isEmpty() && queue.waiters.isEmpty()));
     }
 
     boolean isHeldByCurrentThread() {

@@ -1,13 +1,12 @@
 package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * only after the mutex has been released.
  */
 final class LockTable {
-    private final ReentrantLock mutex = new ReentrantLock();
+    private final Mutex mutex = new Mutex();
     private final Map<String, LockEntry> entries = new HashMap<>();
     private final CompletableFuture<Void> emptied = new CompletableFuture<>();
     private volatile boolean closed;
@@ -30,7 +29,7 @@ final class LockTable {
 
     /** Admits a new caller whose wait ends at the deadline. */
     Admission enter(Attempt attempt, long deadline) {
-        return locked(() -> closed
+        return mutex.get(() -> closed
                 ? Admission.Rejected.CLOSED
                 : entries.computeIfAbsent(attempt.name(), name -> new LockEntry(turnsPerLock))
                         .enter(attempt, deadline));
@@ -38,7 +37,12 @@ final class LockTable {
 
     /** Removes a waiter. Returns false if it was removed already, in which case its signal is about to complete. */
     boolean cancelWait(Waiter waiter) {
-        return locked(() -> waiter.entry().removeWaiter(waiter));
+        mutex.lock();
+        try {
+            return waiter.entry().removeWaiter(waiter);
+        } finally {
+            mutex.unlock();
+        }
     }
 
     /** Continues a turn with a new attempt. */
@@ -54,7 +58,7 @@ final class LockTable {
 
     /** Records a request that ended without a grant, which may let the next waiter contend. */
     void recordResponse(LockEntry entry, Attempt attempt, @Nullable BackendException failure) {
-        wake(locked(() -> {
+        wake(mutex.get(() -> {
             entry.recordResponse(attempt, failure);
             return entry.admitNext();
         }));
@@ -85,7 +89,7 @@ final class LockTable {
         leave(lock.entry(), lock.attempt());
     }
 
-    /** Ends an attempt's turn and admits the next waiter. */
+    /** Ends an attempt's turn and admits the next waiter. This method is idempotent. */
     void leave(LockEntry entry, Attempt attempt) {
         Waiter next;
         boolean removed;
@@ -96,7 +100,7 @@ final class LockTable {
             next = entry.admitNext();
             removed = entry.isUnused();
             if (removed) {
-                entries.remove(attempt.name());
+                entries.remove(attempt.name(), entry);
             }
             lastAfterClose = closed && entries.isEmpty();
         } finally {
@@ -117,12 +121,12 @@ final class LockTable {
      */
     @Nullable
     Waiter takeHandoffTarget(HeldLock lock, long minDeadline) {
-        return locked(() -> closed ? null : lock.entry().takeHandoffTarget(lock.attempt(), minDeadline));
+        return mutex.get(() -> closed ? null : lock.entry().takeHandoffTarget(lock.attempt(), minDeadline));
     }
 
     /** Passes a turn and its position in the server's queue to the next waiter. Returns false if none can use it. */
     boolean passPosition(LockEntry entry, QueuePosition position) {
-        Waiter next = locked(() -> entry.takeWaiterToInherit(position.attempt()));
+        Waiter next = mutex.get(() -> entry.takeWaiterToInherit(position.attempt()));
         if (next != null) {
             next.giveTurn(position);
         }
@@ -131,12 +135,12 @@ final class LockTable {
 
     /** Returns what is known about a lock, for a waiter that never had a turn. */
     WaitQueue.Status status(LockEntry entry) {
-        return locked(entry::status);
+        return mutex.get(entry::status);
     }
 
     /** Returns whether the current thread acquired this lock and still holds it, to explain a self-deadlock. */
     boolean isHeldByCurrentThread(String name) {
-        return locked(() -> {
+        return mutex.get(() -> {
             LockEntry entry = entries.get(name);
             return entry != null && entry.isHeldByCurrentThread();
         });
@@ -144,7 +148,7 @@ final class LockTable {
 
     /** Returns the granted locks whose holds no thread has ended yet. */
     List<HeldLock> openLocks() {
-        return locked(() -> {
+        return mutex.get(() -> {
             List<HeldLock> open = new ArrayList<>();
             for (LockEntry entry : entries.values()) {
                 for (Attempt attempt : entry.attempts()) {
@@ -159,7 +163,7 @@ final class LockTable {
     }
 
     boolean isEmpty() {
-        return locked(entries::isEmpty);
+        return mutex.get(entries::isEmpty);
     }
 
     boolean isClosed() {
@@ -194,6 +198,8 @@ final class LockTable {
             mutex.unlock();
         }
         waiters.forEach(waiter -> waiter.signal().complete(Waiter.Signal.CLOSED));
+        // A granted lock stays held, and its backend keeps working for it.
+        attempts.removeIf(Attempt::wasGranted);
         attempts.forEach(attempt -> Failures.logIfThrown("Cancelling an attempt", attempt::cancel));
         subscriptions.forEach(ReleaseSubscription::signal);
         subscriptions.forEach(ReleaseSubscription::close);
@@ -203,15 +209,6 @@ final class LockTable {
     private static void wake(@Nullable Waiter next) {
         if (next != null) {
             next.giveTurn(null);
-        }
-    }
-
-    private <T extends @Nullable Object> T locked(Supplier<T> action) {
-        mutex.lock();
-        try {
-            return action.get();
-        } finally {
-            mutex.unlock();
         }
     }
 }

@@ -5,7 +5,9 @@ import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,35 +18,46 @@ import org.jspecify.annotations.Nullable;
  * a signal that arrives in between is not missed. This class is thread-safe.
  */
 final class ReleaseSubscription {
-    // Written under this object's monitor, which is never held while blocking.
-    private volatile int signalCount;
+    private final Mutex mutex = new Mutex();
+
+    // Written under the mutex.
+    private final AtomicInteger signalCount = new AtomicInteger();
     private @Nullable CompletableFuture<Void> nextSignal;
     private @Nullable Subscription subscription;
     private boolean subscribing;
     private boolean closed;
 
     int signalCount() {
-        return signalCount;
+        return signalCount.get();
     }
 
     /** Returns a future for the next signal, or null if there has been a signal since the count was read. */
-    synchronized @Nullable CompletableFuture<Void> nextSignal(int countSeen) {
-        if (signalCount != countSeen) {
-            return null;
+    @Nullable
+    CompletableFuture<Void> nextSignal(int countSeen) {
+        mutex.lock();
+        try {
+            if (signalCount.get() != countSeen) {
+                return null;
+            }
+            if (nextSignal == null) {
+                nextSignal = new CompletableFuture<>();
+            }
+            return nextSignal;
+        } finally {
+            mutex.unlock();
         }
-        if (nextSignal == null) {
-            nextSignal = new CompletableFuture<>();
-        }
-        return nextSignal;
     }
 
     /** Wakes all contenders. */
     void signal() {
         CompletableFuture<Void> waiting;
-        synchronized (this) {
-            signalCount++;
+        mutex.lock();
+        try {
+            signalCount.incrementAndGet();
             waiting = nextSignal;
             nextSignal = null;
+        } finally {
+            mutex.unlock();
         }
         if (waiting != null) {
             waiting.complete(null);
@@ -52,12 +65,17 @@ final class ReleaseSubscription {
     }
 
     /** Returns true if the caller is the one to subscribe, in which case it must call {@link #subscribe}. */
-    synchronized boolean beginSubscribing() {
-        if (subscription != null || subscribing || closed) {
-            return false;
+    boolean beginSubscribing() {
+        mutex.lock();
+        try {
+            if (subscription != null || subscribing || closed) {
+                return false;
+            }
+            subscribing = true;
+            return true;
+        } finally {
+            mutex.unlock();
         }
-        subscribing = true;
-        return true;
     }
 
     /** Subscribes at the backend and returns whether that succeeded. */
@@ -78,12 +96,15 @@ final class ReleaseSubscription {
 
     private void endSubscribing(@Nullable Subscription created) {
         boolean keep;
-        synchronized (this) {
+        mutex.lock();
+        try {
             subscribing = false;
             keep = !closed;
             if (keep) {
                 subscription = created;
             }
+        } finally {
+            mutex.unlock();
         }
         if (!keep) {
             unsubscribe(created);
@@ -95,10 +116,13 @@ final class ReleaseSubscription {
     /** Ends the subscription and prevents new ones. This method is idempotent. */
     void close() {
         Subscription active;
-        synchronized (this) {
+        mutex.lock();
+        try {
             closed = true;
             active = subscription;
             subscription = null;
+        } finally {
+            mutex.unlock();
         }
         unsubscribe(active);
     }

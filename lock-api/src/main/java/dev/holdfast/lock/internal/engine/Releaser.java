@@ -3,7 +3,6 @@ package dev.holdfast.lock.internal.engine;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
@@ -12,7 +11,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 
 /** Frees locks whose holds have ended: first on the server, then for this client's own waiters. */
 final class Releaser {
@@ -20,6 +18,8 @@ final class Releaser {
     private final TimeSource time;
     private final LockBackend backend;
     private final LockTable table;
+    private final MaintenanceLoop loop;
+    private final BackgroundLog log;
     private final TokenValidator tokens;
     private final LeaseRenewer renewer;
     private final CleanupRetrier cleanup;
@@ -32,18 +32,20 @@ final class Releaser {
             EngineConfig config,
             LockBackend backend,
             HoldModel holdModel,
-            LockTable table,
+            ClientState client,
             TokenValidator tokens,
             LeaseRenewer renewer,
             CleanupRetrier cleanup) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
-        this.table = table;
+        this.table = client.table();
+        this.loop = client.loop();
+        this.log = client.log();
         this.tokens = tokens;
         this.renewer = renewer;
         this.cleanup = cleanup;
-        this.deferred = new DeferredReleases(config, holdModel, this::free);
+        this.deferred = new DeferredReleases(config, holdModel, loop, lock -> free(lock, true));
     }
 
     /** Returns the lease to request, which may have to cover the minimum hold time. */
@@ -53,8 +55,58 @@ final class Releaser {
 
     /** Frees a lock that its holder released, now or at the end of its minimum hold time. */
     ReleaseOutcome release(HeldLock lock) {
-        renewer.stop(lock);
-        return tryDefer(lock) ? ReleaseOutcome.DEFERRED : free(lock);
+        return mustFreeNow(lock) ? free(lock, true) : ReleaseOutcome.DEFERRED;
+    }
+
+    /**
+     * Releases leases concurrently. Locks that no request has reached by the deadline are left to the background
+     * cleanup. Works on an interrupted thread, and preserves its flag.
+     */
+    void releaseAll(List<LeaseHandle> leases, long deadline) {
+        List<HeldLock> locks = new ArrayList<>(leases.size());
+        for (LeaseHandle lease : leases) {
+            HeldLock lock = lease.beginRelease();
+            if (lock != null && mustFreeNow(lock)) {
+                locks.add(lock);
+            }
+        }
+        int unconfirmed = freeAll(locks, deadline);
+        if (unconfirmed > 0) {
+            log.log(
+                    System.Logger.Level.WARNING,
+                    "Release of " + (unconfirmed < locks.size() ? unconfirmed + " of " : "")
+                            + BulkRelease.describe(locks) + " was not confirmed; retrying in the background");
+        }
+    }
+
+    /** Frees locks concurrently until the deadline. Returns the number of releases that are not confirmed by then. */
+    int freeAll(List<HeldLock> locks, long deadline) {
+        BulkRelease releases = new BulkRelease(this, locks);
+        try {
+            if (!Deadlines.hasPassed(time, deadline)
+                    && Waits.awaitUninterruptibly(time, releases.start(time), deadline)) {
+                Thread.currentThread().interrupt();
+            }
+        } finally {
+            boolean tooLate = table.isClosed() && Deadlines.hasPassed(time, closeDeadline);
+            for (HeldLock lock; (lock = releases.takeUnsent()) != null; ) {
+                if (!tooLate) {
+                    finishOrRepair(lock);
+                }
+            }
+        }
+        return releases.unconfirmed();
+    }
+
+    /** Stops renewing a released lock. Returns false if the lock is freed later. */
+    private boolean mustFreeNow(HeldLock lock) {
+        try {
+            renewer.stop(lock);
+            return !tryDefer(lock);
+        } catch (Throwable e) {
+            loop.repair(lock);
+            return false;
+        }
     }
 
     private boolean tryDefer(HeldLock lock) {
@@ -65,34 +117,50 @@ final class Releaser {
         return true;
     }
 
-    /** Frees a lost lock for local waiters, and in the background on the server if it may still be held there. */
-    void afterLoss(HeldLock lock, LeaseLoss loss) {
-        renewer.stop(lock);
-        lock.events().lost(loss);
-        boolean revoked = loss.cause() == LeaseLoss.Cause.REVOKED;
-        boolean goneFromServer = revoked || loss.cause() == LeaseLoss.Cause.SESSION_ENDED;
-        if (!goneFromServer && deferred.defer(lock)) {
-            return;
-        }
-        if (!goneFromServer && deferred.isKeptByLease(lock)) {
-            // The client is closing.
-            table.leave(lock);
-            return;
-        }
+    /** Like {@link #finishInBackground}, but leaves the rest to the maintenance loop instead of throwing. */
+    void finishOrRepair(HeldLock lock) {
         try {
-            if (!revoked || lock.attempt().mayStillTakeEffect(time.nanoTime())) {
-                cleanup.release(lock.attempt(), lock.hold());
-            }
-        } finally {
-            table.leave(lock);
+            finishInBackground(lock);
+        } catch (Throwable e) {
+            loop.repair(lock);
         }
     }
 
     /**
-     * Frees a lock on the server and then locally. A closing client leaves a lock with minimum hold time left to the
-     * server instead. Works on an interrupted thread, and preserves its flag.
+     * Finishes a hold that has ended: tells the holder if it was lost, frees the lock for local waiters, and releases it
+     * in the background if the server may still keep it. Does not block, and may be repeated after a failure.
      */
-    ReleaseOutcome free(HeldLock lock) {
+    void finishInBackground(HeldLock lock) {
+        renewer.stop(lock);
+        LeaseLoss loss = lock.wasClosedWithClient() ? null : lock.loss();
+        boolean revoked = loss != null && loss.cause() == LeaseLoss.Cause.REVOKED;
+        boolean goneFromServer =
+                revoked || (loss != null && loss.cause() == LeaseLoss.Cause.SESSION_ENDED && !lock.isLeftToExpire());
+        lock.callListeners();
+        if (loss != null && !lock.isLeftToExpire()) {
+            log.log(System.Logger.Level.WARNING, "Lock " + lock + " was lost: " + loss.detail());
+            lock.events().lost(loss);
+        }
+        if (!goneFromServer && tryDefer(lock)) {
+            return;
+        }
+        lock.events().released(ReleaseOutcome.UNKNOWN);
+        boolean mustRelease = goneFromServer
+                ? !revoked || lock.attempt().mayStillTakeEffect(time.nanoTime())
+                : !deferred.isKeptByLease(lock);
+        if (mustRelease) {
+            cleanup.release(lock.attempt(), lock.hold());
+        }
+        table.leave(lock);
+    }
+
+    /**
+     * Frees a lock on the server and then locally. A closing client leaves a lock with a running body or minimum hold
+     * time left to the server instead. Works on an interrupted thread, and preserves its flag.
+     *
+     * @param warn whether to log a release that is not confirmed
+     */
+    ReleaseOutcome free(HeldLock lock, boolean warn) {
         boolean interrupted = Thread.interrupted();
         ReleaseOutcome outcome = ReleaseOutcome.UNKNOWN;
         Exception failure = null;
@@ -127,9 +195,11 @@ final class Releaser {
             failure = e;
         } finally {
             try {
-                afterRequest(lock, outcome, failure);
-            } finally {
+                afterRequest(lock, outcome);
                 table.leave(lock);
+            } catch (Throwable e) {
+                loop.repair(lock);
+            } finally {
                 if (handoff != null) {
                     handoff.wakeWaiter();
                 }
@@ -137,6 +207,12 @@ final class Releaser {
                     Thread.currentThread().interrupt();
                 }
             }
+        }
+        if (warn && outcome == ReleaseOutcome.UNKNOWN) {
+            log.log(
+                    System.Logger.Level.WARNING,
+                    "Release of lock " + lock + " was not confirmed; retrying in the background"
+                            + (failure == null ? "" : ". Cause: " + Failures.describe(failure)));
         }
         return outcome;
     }
@@ -150,13 +226,7 @@ final class Releaser {
         return renewal != null && Waits.awaitUninterruptibly(time, renewal, releaseDeadline());
     }
 
-    private void afterRequest(HeldLock lock, ReleaseOutcome outcome, @Nullable Exception failure) {
-        if (outcome == ReleaseOutcome.UNKNOWN) {
-            Log.LOGGER.log(
-                    System.Logger.Level.WARNING,
-                    "Release of lock " + lock + " was not confirmed; retrying in the background",
-                    failure);
-        }
+    private void afterRequest(HeldLock lock, ReleaseOutcome outcome) {
         if (outcome == ReleaseOutcome.UNKNOWN
                 || (outcome != ReleaseOutcome.DEFERRED && lock.attempt().mayStillTakeEffect(time.nanoTime()))) {
             cleanup.release(lock.attempt(), lock.hold());
@@ -169,19 +239,13 @@ final class Releaser {
         return table.isClosed() ? Deadlines.earlier(closeDeadline, deadline) : deadline;
     }
 
-    /** Limits all release requests to this deadline. Must be called before the table is closed. */
+    /** Limits all release requests to this deadline. Must first be called before the table is closed. */
     void setCloseDeadline(long deadline) {
         closeDeadline = deadline;
     }
 
-    /** Ends all holds because the client is closing, and returns the locks that the caller must {@link #free}. */
-    List<HeldLock> endAllHolds() {
-        List<HeldLock> toFree = new ArrayList<>(deferred.close());
-        for (HeldLock lock : table.openLocks()) {
-            if (lock.markClosed() && !tryDefer(lock)) {
-                toFree.add(lock);
-            }
-        }
-        return toFree;
+    /** Stops keeping locks for their minimum hold time, and returns those that the caller must free. */
+    List<HeldLock> endDeferrals() {
+        return deferred.close();
     }
 }

@@ -1,35 +1,26 @@
 package dev.holdfast.lock.internal.engine;
 
-import dev.holdfast.lock.spi.TimeSource;
-import java.util.ArrayList;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Orders held locks by their next renewal or expiry, and keeps one timer for the earliest.
+ * Orders held locks by their next renewal or expiry, and wakes the {@link MaintenanceLoop} for the earliest.
  *
- * <p>It is a binary heap in which each lock stores its own index, so removal takes logarithmic time. Removing the last
- * lock leaves the timer running, because cancelling it at every release would cost more than one idle firing. This
- * class is thread-safe.
+ * <p>It is a binary heap in which each lock stores its own index, so rescheduling a lock needs no memory. Removing the
+ * last lock leaves the loop scheduled, because one idle run costs less than a wake-up at every release. This class is
+ * thread-safe.
  */
 final class RenewalSchedule {
     static final int NOT_SCHEDULED = -1;
 
-    private final TimeSource time;
-    private final Runnable onTimer;
-    private final ReentrantLock mutex = new ReentrantLock();
+    private final MaintenanceLoop loop;
+    private final Mutex mutex = new Mutex();
     private HeldLock[] heap = new HeldLock[16];
     private int size;
-    private TimeSource.@Nullable Timer timer;
-    private long timerAt;
-    private boolean closed;
 
-    /** @param onTimer runs on the timer thread when a lock may be due */
-    RenewalSchedule(TimeSource time, Runnable onTimer) {
-        this.time = time;
-        this.onTimer = onTimer;
+    RenewalSchedule(MaintenanceLoop loop) {
+        this.loop = loop;
     }
 
     /** Adds a lock, or changes its due time. */
@@ -45,7 +36,7 @@ final class RenewalSchedule {
     private void put(HeldLock lock, long due, boolean replace) {
         mutex.lock();
         try {
-            if (closed || !(replace || lock.scheduleIndex == NOT_SCHEDULED)) {
+            if (!replace && lock.scheduleIndex != NOT_SCHEDULED) {
                 return;
             }
             lock.dueAt = due;
@@ -58,10 +49,10 @@ final class RenewalSchedule {
                 siftUp(lock.scheduleIndex, lock);
                 siftDown(lock.scheduleIndex, lock);
             }
-            updateTimer();
         } finally {
             mutex.unlock();
         }
+        loop.runBy(due);
     }
 
     void remove(HeldLock lock) {
@@ -75,54 +66,25 @@ final class RenewalSchedule {
         }
     }
 
-    /** Removes the locks that are due now or within a tenth of their renewal period, so that renewals form batches. */
-    List<HeldLock> takeDue(long now) {
+    /** Moves the locks that are due now or within a tenth of their renewal period to the list, so that batches form. */
+    void takeDue(long now, List<HeldLock> due) {
         mutex.lock();
         try {
-            List<HeldLock> due = new ArrayList<>();
             while (size > 0 && heap[0].dueAt - now <= heap[0].validity().renewalPeriod() / 10) {
-                due.add(removeAt(0));
-            }
-            // This is usually the timer that just fired, but a lock added since then may have set a new one.
-            if (timer != null) {
-                timer.cancel();
-                timer = null;
-            }
-            updateTimer();
-            return due;
-        } finally {
-            mutex.unlock();
-        }
-    }
-
-    void close() {
-        mutex.lock();
-        try {
-            closed = true;
-            while (size > 0) {
-                removeAt(size - 1);
-            }
-            if (timer != null) {
-                timer.cancel();
-                timer = null;
+                due.add(heap[0]);
+                removeAt(0);
             }
         } finally {
             mutex.unlock();
         }
     }
 
-    private void updateTimer() {
-        if (closed || size == 0 || (timer != null && timerAt - heap[0].dueAt <= 0)) {
-            return;
-        }
-        if (timer != null) {
-            timer.cancel();
-        }
-        timerAt = heap[0].dueAt;
-        timer = time.schedule(onTimer, timerAt);
+    /** Returns the nanoseconds until the first lock is due, or {@link MaintenanceLoop#NEVER}. */
+    long nextDelay(long now) {
+        return mutex.get(() -> size == 0 ? MaintenanceLoop.NEVER : heap[0].dueAt - now);
     }
 
-    private HeldLock removeAt(int index) {
+    private void removeAt(int index) {
         HeldLock taken = heap[index];
         HeldLock last = heap[--size];
         clear(size);
@@ -131,7 +93,6 @@ final class RenewalSchedule {
             siftDown(last.scheduleIndex, last);
         }
         taken.scheduleIndex = NOT_SCHEDULED;
-        return taken;
     }
 
     @SuppressWarnings("NullAway") // slots from size onward are empty

@@ -114,6 +114,11 @@ final class RetryPolicy {
         return now + Math.min(operationTimeout, limit - now);
     }
 
+    /** Returns until when the next request may wait to be sent. */
+    long sendDeadline() {
+        return requested ? graceDeadline() : firstResponseDeadline;
+    }
+
     long subscribeDeadline(long now) {
         return now + Math.min(operationTimeout, waitDeadline - now);
     }

@@ -1,76 +1,81 @@
 package dev.holdfast.lock.internal.engine;
 
+import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.internal.BoundedExecutor;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.SystemTime;
-import dev.holdfast.lock.internal.event.ListenerRegistry;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Closes an engine within the close timeout: ends waits, frees locks, flushes listeners and disconnects. */
+/**
+ * Closes an engine within the close timeout (rule C2): ends waits, waits for running bodies, tells the remaining
+ * holders, frees their locks, flushes listeners and disconnects.
+ */
 final class Shutdown {
-    private static final int RELEASE_THREADS = 16;
+    /** The time for telling holders and freeing locks after bodies have used up the close timeout. */
+    private static final long GRACE = Duration.ofMillis(200).toNanos();
+
+    private static final long BODY_POLL_INTERVAL = Duration.ofMillis(10).toNanos();
+    private static final LeaseLoss CLIENT_CLOSED =
+            new LeaseLoss(LeaseLoss.Cause.SESSION_ENDED, "the client was closed");
 
     private final EngineConfig config;
     private final TimeSource time;
     private final LockBackend backend;
-    private final LockTable table;
-    private final LeaseRenewer renewer;
+    private final ClientState client;
     private final Releaser releaser;
     private final CleanupRetrier cleanup;
-    private final ListenerRegistry listeners;
     private volatile long closingThreadId;
 
-    Shutdown(
-            EngineConfig config,
-            LockBackend backend,
-            LockTable table,
-            LeaseRenewer renewer,
-            Releaser releaser,
-            CleanupRetrier cleanup,
-            ListenerRegistry listeners) {
+    // Used only by the closing thread.
+    private long deadline;
+    private boolean interrupted;
+
+    Shutdown(EngineConfig config, LockBackend backend, ClientState client, Releaser releaser, CleanupRetrier cleanup) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
-        this.table = table;
-        this.renewer = renewer;
+        this.client = client;
         this.releaser = releaser;
         this.cleanup = cleanup;
-        this.listeners = listeners;
     }
 
     /** Closes the engine. Only the first call has an effect, and later calls do not wait for it. */
     void run() {
-        if (table.isClosed()) {
+        if (client.table().isClosed()) {
             return;
         }
-        long deadline = time.nanoTime() + config.closeTimeout();
-        releaser.setCloseDeadline(deadline);
-        CompletableFuture<Void> turnsEnded = table.close();
+        long timeoutAt = time.nanoTime() + config.closeTimeout();
+        releaser.setCloseDeadline(timeoutAt + GRACE);
+        CompletableFuture<Void> turnsEnded = client.table().close();
         if (turnsEnded == null) {
             return;
         }
         closingThreadId = Thread.currentThread().getId();
-        renewer.close();
-        boolean interrupted = Thread.interrupted();
+        deadline = timeoutAt;
+        interrupted = Thread.interrupted();
         try {
-            Map<HeldLock, CompletableFuture<Void>> releases = startReleases(deadline);
-            CompletableFuture<Void> allFreed = CompletableFuture.allOf(
-                    turnsEnded, CompletableFuture.allOf(releases.values().toArray(CompletableFuture<?>[]::new)));
-            interrupted |= Waits.awaitUninterruptibly(time, allFreed, deadline);
-            if (allFreed.isDone()) {
-                interrupted |= Waits.awaitUninterruptibly(time, cleanup.finish(), deadline);
+            client.limiter().wakeAll();
+            awaitBodies();
+            List<HeldLock> locks = endHolds();
+            awaitLossListeners(locks);
+            locks.addAll(releaser.endDeferrals());
+            free(locks);
+            if (await(turnsEnded, deadline)) {
+                await(cleanup.finish(), deadline);
             }
-            releases.forEach(Shutdown::reportIfUnfinished);
-            interrupted |= Waits.awaitUninterruptibly(time, listeners.whenCallsEnded(), deadline);
-            interrupted |= Waits.awaitUninterruptibly(time, listeners.whenDelivered(), deadline);
+            await(client.listeners().whenCallsEnded(), deadline);
+            await(client.listeners().whenDelivered(), deadline);
+            client.log().flush();
         } finally {
+            client.loop().close();
             cleanup.close();
             disconnect(backend, time);
             if (interrupted) {
@@ -79,15 +84,89 @@ final class Shutdown {
         }
     }
 
+    /** Waits, while renewals continue, until no other thread runs a body. A body ends by releasing, losing or dying. */
+    private void awaitBodies() {
+        boolean waited = false;
+        for (HeldLock lock : client.table().openLocks()) {
+            while (lock.protectsAnotherThread()) {
+                waited = true;
+                if (Deadlines.hasPassed(time, deadline)) {
+                    break;
+                }
+                await(new CompletableFuture<>(), Deadlines.earlier(deadline, time.nanoTime() + BODY_POLL_INTERVAL));
+            }
+        }
+        if (waited) {
+            deadline = Deadlines.later(deadline, time.nanoTime() + GRACE);
+        }
+    }
+
+    /** Ends the remaining holds and tells their holders. Returns the locks, those of running bodies first. */
+    private List<HeldLock> endHolds() {
+        List<HeldLock> ended = new ArrayList<>();
+        for (HeldLock lock : client.table().openLocks()) {
+            if (lock.markClosed(CLIENT_CLOSED)) {
+                ended.add(lock);
+            }
+        }
+        ended.sort(Comparator.comparing(lock -> !lock.isLeftToExpire()));
+        for (HeldLock lock : ended) {
+            Failures.logIfThrown("Calling the loss listeners", lock::callListeners);
+            if (lock.isLeftToExpire()) {
+                lock.events().lost(CLIENT_CLOSED);
+            }
+        }
+        if (!ended.isEmpty()) {
+            Log.LOGGER.log(System.Logger.Level.WARNING, describe(ended));
+        }
+        return ended;
+    }
+
+    private static String describe(List<HeldLock> ended) {
+        List<HeldLock> running = ended.stream().filter(HeldLock::isLeftToExpire).toList();
+        return "The client was closed while it held " + BulkRelease.describe(ended) + ". "
+                + (running.isEmpty()
+                        ? "Release locks before closing the client"
+                        : "Code under " + BulkRelease.describe(running) + " is still running and no longer protected;"
+                                + " stop it earlier or raise close-timeout")
+                + ". A lock that is not released within the close timeout becomes free when its lease expires";
+    }
+
+    /** Gives the listeners half of the time that is left, so that they can stop their work before a lock is freed. */
+    private void awaitLossListeners(List<HeldLock> locks) {
+        long now = time.nanoTime();
+        long until = now + Math.max(deadline - now, GRACE / 2) / 2;
+        locks.forEach(lock -> await(lock.whenListenersReturned(), until));
+    }
+
+    private void free(List<HeldLock> locks) {
+        releaser.setCloseDeadline(deadline);
+        int unconfirmed = releaser.freeAll(locks, deadline);
+        if (unconfirmed > 0) {
+            locks.forEach(lock -> lock.events().released(ReleaseOutcome.UNKNOWN));
+            Log.LOGGER.log(
+                    System.Logger.Level.INFO,
+                    "The servers did not confirm " + unconfirmed + " of " + locks.size() + " releases");
+        }
+    }
+
+    /** Returns whether the signal has completed. */
+    private boolean await(CompletableFuture<?> signal, long until) {
+        interrupted |= Waits.awaitUninterruptibly(time, signal, until);
+        return signal.isDone();
+    }
+
     /** Closes an engine that never connected, and so has only waiting callers and their events. */
-    static void runUnconnected(EngineConfig config, LockTable table, ListenerRegistry listeners) {
-        if (table.close() == null) {
+    static void runUnconnected(EngineConfig config, ClientState client) {
+        if (client.table().close() == null) {
             return;
         }
         TimeSource time = config.time();
         long deadline = config.closeTimeout() + time.nanoTime();
-        boolean interrupted = Waits.awaitUninterruptibly(time, listeners.whenCallsEnded(), deadline);
-        interrupted |= Waits.awaitUninterruptibly(time, listeners.whenDelivered(), deadline);
+        boolean interrupted =
+                Waits.awaitUninterruptibly(time, client.listeners().whenCallsEnded(), deadline);
+        interrupted |= Waits.awaitUninterruptibly(time, client.listeners().whenDelivered(), deadline);
+        client.loop().close();
         disconnect(null, time);
         if (interrupted) {
             Thread.currentThread().interrupt();
@@ -96,36 +175,6 @@ final class Shutdown {
 
     boolean ranOnCurrentThread() {
         return closingThreadId == Thread.currentThread().getId();
-    }
-
-    private Map<HeldLock, CompletableFuture<Void>> startReleases(long deadline) {
-        BoundedExecutor executor = new BoundedExecutor(time, RELEASE_THREADS);
-        Map<HeldLock, CompletableFuture<Void>> releases = new LinkedHashMap<>();
-        for (HeldLock lock : releaser.endAllHolds()) {
-            CompletableFuture<Void> freed = new CompletableFuture<>();
-            releases.put(lock, freed);
-            executor.execute(() -> {
-                if (Deadlines.hasPassed(time, deadline)) {
-                    return;
-                }
-                try {
-                    releaser.free(lock);
-                } finally {
-                    freed.complete(null);
-                }
-            });
-        }
-        return releases;
-    }
-
-    private static void reportIfUnfinished(HeldLock lock, CompletableFuture<Void> freed) {
-        if (!freed.isDone()) {
-            Log.LOGGER.log(
-                    System.Logger.Level.WARNING,
-                    "Lock " + lock
-                            + " was not released within the close timeout; it becomes free when its lease expires");
-            lock.events().released(ReleaseOutcome.UNKNOWN);
-        }
     }
 
     /** Closes the backend, if there is one, and the system clock. A time source from the application stays open. */

@@ -2,9 +2,9 @@ package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.internal.event.EventSequencer;
 import dev.holdfast.lock.spi.BackendException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.LinkedList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +23,8 @@ final class WaitQueue {
     }
 
     /** The callers without a turn, in the order of their calls. */
-    final Deque<Waiter> waiters = new ArrayDeque<>();
+    @SuppressWarnings("JdkObsolete") // an ArrayDeque loses all its elements if it cannot grow
+    final Deque<Waiter> waiters = new LinkedList<>();
     /** The attempts with a turn, apart from the entry's current one. */
     final List<Attempt> contenders = new ArrayList<>();
 

@@ -5,10 +5,10 @@ import dev.holdfast.lock.LockEvent;
 import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +32,7 @@ public final class EventSequencer {
     private final long callNumber;
 
     // Guards the fields below. Events are queued with the lock held, which keeps them in order.
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex lock = new Mutex();
     private Phase phase = Phase.ACQUIRING;
     private boolean contended;
     private long phaseStartedAt;

@@ -3,8 +3,8 @@ package dev.holdfast.lock.internal.event;
 import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.internal.BoundedExecutor;
 import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.spi.TimeSource;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -14,15 +14,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class ListenerQueue {
     private final LockListener listener;
+    private final TimeSource time;
     private final BoundedExecutor executor;
-    private final AtomicInteger backlog = new AtomicInteger();
     private volatile boolean overloaded;
     private volatile boolean closed;
     private volatile @Nullable Thread deliveringThread;
 
-    ListenerQueue(LockListener listener, BoundedExecutor executor) {
+    ListenerQueue(LockListener listener, TimeSource time) {
         this.listener = listener;
-        this.executor = executor;
+        this.time = time;
+        this.executor = new BoundedExecutor(time, 1);
     }
 
     /**
@@ -31,24 +32,22 @@ final class ListenerQueue {
      * @param droppable whether the event is skipped while the listener is overloaded
      */
     void enqueue(Consumer<LockListener> event, boolean droppable) {
-        if (closed || (droppable && overloaded)) {
+        if (closed || (droppable && isOverloaded())) {
             return;
         }
-        if (backlog.incrementAndGet() >= LockListener.MOST_BEHIND && !overloaded) {
+        executor.execute(() -> deliver(event));
+        if (executor.backlog() >= LockListener.MOST_BEHIND && !overloaded) {
             overloaded = true;
-            Log.LOGGER.log(
+            // Renewals publish events too, and must not wait for a log handler.
+            time.execute(() -> Log.LOGGER.log(
                     System.Logger.Level.WARNING,
                     "A listener is " + LockListener.MOST_BEHIND
                             + " events behind and will miss new calls until it catches up: "
-                            + listener.getClass().getName());
+                            + listener.getClass().getName()));
         }
-        executor.execute(() -> deliver(event));
     }
 
     private void deliver(Consumer<LockListener> event) {
-        if (backlog.decrementAndGet() == 0) {
-            overloaded = false;
-        }
         if (closed) {
             return;
         }
@@ -67,6 +66,9 @@ final class ListenerQueue {
 
     /** Returns whether the backlog has reached its limit and has not been cleared since. */
     boolean isOverloaded() {
+        if (overloaded && executor.backlog() == 0) {
+            overloaded = false;
+        }
         return overloaded;
     }
 

@@ -1,7 +1,6 @@
 package dev.holdfast.lock.internal.event;
 
 import dev.holdfast.lock.LockListener;
-import dev.holdfast.lock.internal.BoundedExecutor;
 import dev.holdfast.lock.spi.TimeSource;
 import java.util.List;
 import java.util.Objects;
@@ -27,8 +26,7 @@ public final class ListenerRegistry {
 
     /** Adds a listener for the calls that begin from now on. */
     public LockListener.Registration add(LockListener listener) {
-        ListenerQueue added =
-                new ListenerQueue(Objects.requireNonNull(listener, "listener"), new BoundedExecutor(time, 1));
+        ListenerQueue added = new ListenerQueue(Objects.requireNonNull(listener, "listener"), time);
         queues.updateAndGet(all -> Stream.concat(all.stream(), Stream.of(added)).toList());
         return () -> {
             added.close();

@@ -1,0 +1,200 @@
+package dev.holdfast.lock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.spi.LockBackend;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.Lock;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** C2 and S9: closing a client while application code holds its locks. */
+@Timeout(60)
+@SuppressWarnings("LockNotBeforeTry")
+class ClosingUnderHoldersTest extends VirtualTimeTestBase {
+    private CompletableFuture<Boolean> startClosing(LockClient client) {
+        return start(() -> {
+            client.close();
+            return true;
+        });
+    }
+
+    @Test
+    void closingRenewsAndWaitsForARunningBody() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            List<LeaseLoss> losses = new CopyOnWriteArrayList<>();
+            CompletableFuture<Boolean> closing = client.call(X.lease(s(1)), lease -> {
+                lease.onLost(losses::add);
+                CompletableFuture<Boolean> started = startClosing(client);
+                time.sleep(s(4));
+                assertThat(started).isNotDone();
+                assertThat(other().tryAcquire(X)).isEmpty();
+                assertThatThrownBy(() -> client.acquire(LockRequest.of("y"))).isInstanceOf(IllegalStateException.class);
+                return started;
+            });
+            join(closing);
+            assertThat(since(0)).isLessThan(ms(4100));
+            assertThat(other().tryAcquire(X)).isPresent();
+            assertThat(losses).isEmpty();
+            assertThat(warnings).isEmpty();
+        });
+    }
+
+    @Test
+    void closingWaitsForALockedView() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            Lock view = client.asLock(X);
+            view.lock();
+            CompletableFuture<Boolean> closing = startClosing(client);
+            time.sleep(s(2));
+            assertThat(other().tryAcquire(X)).isEmpty();
+            view.unlock();
+            join(closing);
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
+    @Test
+    void aBodyThatOutlastsTheTimeoutIsToldAndItsLockIsLeftToExpire() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            RecordingListener events = new RecordingListener();
+            client.addListener(events);
+            Lease plain = client.acquire(LockRequest.of("plain"));
+            CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
+            assertThatThrownBy(() -> client.run(X, lease -> {
+                        lease.onLost(loss::complete);
+                        join(startClosing(client));
+                        assertThat(since(0)).isBetween(s(5), ms(5200));
+                        assertThat(lease.state()).isEqualTo(LeaseState.LOST);
+                        assertThat(loss).isCompleted();
+                        assertThat(other().tryAcquire(LockRequest.of("plain"))).isPresent();
+                        other().acquire(X.waitUpTo(s(60))).close();
+                    }))
+                    .isInstanceOf(LeaseLostException.class)
+                    .hasMessageContaining("the client was closed");
+            assertThat(since(0)).isBetween(s(29), s(36));
+            assertThat(plain.isHeld()).isFalse();
+            assertThat(warnings).singleElement().asString().contains("Code under lock \"x\" is still running");
+            assertThat(events.events)
+                    .anyMatch(event -> event.startsWith("lost x"))
+                    .noneMatch(event -> event.startsWith("released x"));
+        });
+    }
+
+    @Test
+    void whereNoLeaseKeepsTheLockItIsReleasedAfterTheBodyIsTold() throws Exception {
+        LockGuarantees session =
+                provider.declared().toBuilder().hold(HoldModel.SESSION).build();
+        provider.observed = new LockBackend.Observed(session, List.of());
+        provider.hold = granted -> new ScriptedProvider.ScriptedHold(granted) {
+            @Override
+            public boolean expireAfter(Duration remaining, long deadline) {
+                return false;
+            }
+        };
+        timed(() -> {
+            LockClient client = open();
+            CompletableFuture<Boolean> takenWhenTold = new CompletableFuture<>();
+            assertThatThrownBy(() -> client.run(X, lease -> {
+                        lease.onLost(loss -> takenWhenTold.complete(isTakenAfter(ms(20))));
+                        join(startClosing(client));
+                    }))
+                    .isInstanceOf(LeaseLostException.class);
+            assertThat(takenWhenTold).isCompletedWithValue(true);
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
+    private boolean isTakenAfter(Duration delay) {
+        try {
+            time.sleep(delay);
+        } catch (InterruptedException e) {
+            throw new AssertionError(e);
+        }
+        return server.isHeld("holdfast", "x");
+    }
+
+    @Test
+    void theListenerOfAPlainLeaseCanStopItsWorkBeforeTheRelease() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            Lease lease = client.acquire(X);
+            CompletableFuture<Boolean> toldFirst = new CompletableFuture<>();
+            lease.onLost(loss -> toldFirst.complete(!lease.isHeld() && isTakenAfter(s(2))));
+            client.close();
+            assertThat(toldFirst).isCompletedWithValue(true);
+            assertThat(other().tryAcquire(X)).isPresent();
+            assertThatThrownBy(lease::ensureHeld).hasMessageContaining("the client was closed");
+            assertThat(warnings).singleElement().asString().contains("lock \"x\"");
+        });
+    }
+
+    @Test
+    void aListenerThatBlocksDoesNotKeepTheLock() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            client.acquire(X).onLost(loss -> assertThat(isTakenAfter(s(60))).isFalse());
+            client.close();
+            assertThat(since(0)).isLessThan(s(5));
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
+    @Test
+    void aBodyThatClosesTheClientWaitsOnlyForOtherBodies() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            CompletableFuture<Boolean> otherBody = start(() -> client.call(LockRequest.of("y"), lease -> {
+                time.sleep(s(2));
+                return lease.isHeld();
+            }));
+            time.sleep(s(1));
+            CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
+            client.run(X, lease -> {
+                lease.onLost(loss::complete);
+                client.close();
+            });
+            assertThat(since(0)).isBetween(s(2), ms(2100));
+            assertThat(join(otherBody)).isTrue();
+            assertThat(loss).isCompleted();
+        });
+    }
+
+    @Test
+    void aHolderIsToldBeforeItsMaximumHoldTimeFreesTheLock() throws Exception {
+        timed(() -> {
+            try (LockClient client = open()) {
+                Lease lease = client.acquire(X.maxHold(s(1)));
+                CompletableFuture<Boolean> takenWhenTold = new CompletableFuture<>();
+                lease.onLost(loss -> takenWhenTold.complete(isTakenAfter(ms(20))));
+                time.sleep(s(2));
+                assertThat(takenWhenTold).isCompletedWithValue(true);
+                assertThat(server.isHeld("holdfast", "x")).isFalse();
+                assertThat(warnings).singleElement().asString().contains("\"x\"", "maximum hold time");
+            }
+        });
+    }
+
+    @Test
+    void manyLossesAreSummarized() throws Exception {
+        timed(() -> {
+            try (LockClient client = open()) {
+                List<Lease> leases = new ArrayList<>();
+                for (int i = 0; i < 200; i++) {
+                    leases.add(client.acquire(LockRequest.of("n" + i).fixedLease(s(1))));
+                }
+                time.sleep(s(5));
+                assertThat(leases).noneMatch(Lease::isHeld);
+                assertThat(warnings).hasSize(21).last().asString().startsWith("180 more messages");
+            }
+        });
+    }
+}
