@@ -50,6 +50,7 @@ final class ExclusionSaboteurs {
                         "C1_closingEndsWaiters",
                         "C3_closingTwiceIsHarmless",
                         "C6_closingOneClientLeavesOthersAlone",
+                        "S9_closingKeepsTheLockOfARunningBody",
                         "C8_idleNamesCostNoServerMemory",
                         "E1_contendersWhoAskAtOnceAreGrantedOneByOne",
                         "E1_heldAcrossServerRestart",

@@ -98,6 +98,26 @@ public interface LifecycleChecks {
     }
 
     @Test
+    @Rule("S9")
+    default void required_S9_closingKeepsTheLockOfARunningBody(CheckContext ctx) throws Exception {
+        TestClient a = ctx.newClient("close-timeout=5m");
+        TestClient b = ctx.newClient();
+        String x = ctx.newLockName();
+        Task<Object> closing = a.lockClient().call(ctx.request(x), lease -> {
+            Task<Object> started = ctx.startTask("A closes", () -> {
+                a.close();
+                return null;
+            });
+            ctx.sleep(ctx.lease().multipliedBy(9).dividedBy(8));
+            assertTrue(lease.isHeld(), "A's lease is not renewed while A is closing: %s", Describe.lease(lease));
+            b.assertBusy(ctx.request(x), "A's body is still running: " + Describe.lease(lease));
+            return started;
+        });
+        closing.assertEndsWithin(CheckContext.LONG_WAIT);
+        b.assertReleases(b.assertAcquires(ctx.request(x)));
+    }
+
+    @Test
     @Rule("C3")
     default void required_C3_closingTwiceIsHarmless(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();

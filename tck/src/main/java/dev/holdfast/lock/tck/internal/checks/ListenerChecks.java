@@ -75,6 +75,7 @@ public interface ListenerChecks {
         ctx.sleep(ctx.lease().dividedBy(2));
         a.assertReleases(held);
         held.onLost(notified::add);
+        b.assertReleases(kept);
         b.close();
         ctx.sleep(ctx.lease().plus(CheckContext.SLACK));
         assertTrue(notified.isEmpty(), "a normal release was reported as a loss: %s", notified);
