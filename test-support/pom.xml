@@ -8,7 +8,7 @@
   </parent>
 
   <artifactId>holdfast-test-support</artifactId>
-  <description>Utilities and dependencies shared by the providers' tests; not published.</description>
+  <description>Utilities and dependencies shared by the providers' tests; not published. They are apart from the TCK, whose users should not inherit AssertJ or lock-api's internals.</description>
 
   <properties>
     <cyclonedx.skip>true</cyclonedx.skip>

@@ -7,7 +7,7 @@ import java.util.concurrent.Callable;
  * in declaration order.
  *
  * <p>The TCK verifies each injection: {@link #hasStruck()} must be false before {@link #strike} and true afterwards, or
- * the check fails.
+ * the check fails. Otherwise a harness whose fault does nothing would pass.
  */
 public interface Injection extends AutoCloseable {
     /** Describes the injection for reports, for example {@code node 1 is killed and restarted}. */

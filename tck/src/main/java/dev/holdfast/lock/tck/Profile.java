@@ -6,7 +6,8 @@ import java.util.Locale;
 /**
  * Selects how many rounds the checks run. Set the system property {@value #PROPERTY} to {@code quick} (the default) or
  * {@code full}. The value {@code safety} runs only the checks that can find two holders or a falling token, with the
- * rounds of {@link #QUICK}.
+ * rounds of {@link #QUICK}. The value {@code gate} has those rounds too; it leaves out the checks of lock-api alone,
+ * random faults and load, and adds five seconds to each liveness limit.
  */
 public enum Profile {
     /** A few rounds per check, for every build. */
@@ -28,15 +29,19 @@ public enum Profile {
 
     /** Returns the checks and rounds that a value of {@link #PROPERTY} selects. */
     static Suite suite(String name) {
+        // These values are no constants, because a new constant would break exhaustive switches.
         if (name.equalsIgnoreCase(Suite.SAFETY)) {
             return Suite.safety();
+        }
+        if (name.equalsIgnoreCase(Suite.GATE)) {
+            return Suite.gate();
         }
         for (Profile profile : values()) {
             if (profile.name().equalsIgnoreCase(name)) {
                 return Suite.all(profile);
             }
         }
-        throw new IllegalArgumentException(PROPERTY + " is \"" + name + "\"; expected safety, quick or full");
+        throw new IllegalArgumentException(PROPERTY + " is \"" + name + "\"; expected safety, gate, quick or full");
     }
 
     /** Returns {@code quick} or {@code full}, according to this profile. */

@@ -78,9 +78,10 @@ final class TckExtension
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
         Check check = check(context);
-        return check == null || run(context).includes(check)
-                ? ConditionEvaluationResult.enabled(null)
-                : ConditionEvaluationResult.disabled("the safety profile has only safety checks");
+        return Optional.ofNullable(check)
+                .flatMap(c -> run(context).suite().omission(c))
+                .map(ConditionEvaluationResult::disabled)
+                .orElse(ConditionEvaluationResult.enabled(null));
     }
 
     private static boolean isTck(ExtensionContext context) {

@@ -18,6 +18,9 @@ import java.util.stream.Stream;
 /**
  * Simulates a disk that can lose power. The disk is a loop-mounted ext4 image, and an ioctl shuts it down without
  * flushing. After remounting, only synced data remains.
+ *
+ * <p>Killing the server is not enough, because the page cache survives. LazyFS would need another build, and dm-flakey
+ * is often missing.
  */
 final class Disk implements AutoCloseable {
     /**

@@ -120,7 +120,7 @@ class BackendInterceptor {
         if (client.memory instanceof HandOver memory) {
             return memory.handOver(from.memory, to, deadline);
         }
-        throw new BackendException(BackendException.Kind.UNAVAILABLE, "handover is not supported", null);
+        throw new BackendException(BackendException.Kind.UNAVAILABLE, "handoff is not supported", null);
     }
 
     LockStatus inspect(Client client, String name, long deadline) throws BackendException, InterruptedException {

@@ -22,9 +22,8 @@ final class HandoffSaboteurs {
 
     static List<Saboteur> all() {
         return List.of(
-                localHandoff(
-                        "hands over a revoked lock locally", "after a revocation, while B holds", AFTER_REVOCATION),
-                localHandoff("hands over locally while partitioned", "no server can have confirmed", WITHOUT_SERVERS),
+                localHandoff("hands off a revoked lock locally", "after a revocation, while B holds", AFTER_REVOCATION),
+                localHandoff("hands off locally while partitioned", "no server can have confirmed", WITHOUT_SERVERS),
                 localHandoff(
                         "reports the first owner after a handoff", "the reported owner ID after a handoff", INSPECTION),
                 localHandoff(
@@ -32,7 +31,7 @@ final class HandoffSaboteurs {
                         "revoking a released lease's owner ID",
                         RELEASED_LEASE),
                 Saboteur.of(
-                                "hands over with the same token",
+                                "hands off with the same token",
                                 () -> new LocalHandoff(0),
                                 "this client has seen",
                                 "E5_counterLosesNoUpdate",
@@ -51,7 +50,7 @@ final class HandoffSaboteurs {
                                 "P2_distantHolderEndsBeforeANearRivalIsGranted")
                         .onUnfairServer(),
                 Saboteur.of(
-                                "hands over with a token that is not reserved",
+                                "hands off with a token that is not reserved",
                                 () -> new LocalHandoff(LocalHandoff.TOKENS_PER_GRANT),
                                 "five callers of A, then B",
                                 "F1_tokensRiseWhileANamePassesThroughOneClient",

@@ -93,7 +93,7 @@ final class InterleavingSaboteurs {
                         "G8_handoffRacesWithExpiry",
                         "G8_handoffRacesWithRevocation"),
                 Saboteur.of(
-                                "checks the owner and hands over in two steps",
+                                "checks the owner and hands off in two steps",
                                 () -> new BackendInterceptor() {
                                     @Override
                                     Optional<AcquireResult.Granted> handOver(

@@ -23,6 +23,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and rejects unexpected failures. Two system properties narrow a run with a regular expression that must match the
  * whole name: {@code holdfast.kill} selects defects, and {@code holdfast.kill.checks} selects checks.
  */
+@Tag("full")
 class KillMatrixIT {
     private static final ThreadLocal<Saboteur> CURRENT = new ThreadLocal<>();
 

@@ -6,9 +6,11 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
 import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the TCK detects leaked threads and connections. */
+@Tag("full")
 class LeakKillIT extends RealTimeKillSupport {
     /** Returns a backend that starts a thread for each client. */
     private static BackendInterceptor threads(boolean daemon, CountDownLatch end) {

@@ -8,9 +8,11 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.tck.process.WallClock;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the TCK detects defects that show only between processes or on virtual threads. */
+@Tag("full")
 class ProcessKillIT extends RealTimeKillSupport {
     @Test
     void excludesNoOtherProcess() throws Exception {

@@ -14,7 +14,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Future;
 
-/** The checks of a lock adapter. Each method with a {@link Rule} is one check. */
+/**
+ * The checks of a lock adapter. Each method with a {@link Rule} is one check.
+ *
+ * <p>An adapter is not wrapped as a provider: that would demand an idempotent acquire and renewal, which ordinary locks
+ * lack, and would test the client instead of the lock.
+ */
 final class AdapterChecks {
     /** Not a whole number of seconds, so that a truncated lease ends visibly early. */
     private static final Duration ODD_LEASE = Duration.ofMillis(1900);

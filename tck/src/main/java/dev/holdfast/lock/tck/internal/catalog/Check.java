@@ -69,6 +69,16 @@ public record Check(String family, Method method, List<String> rules) {
                 : List.of(Property.EXCLUSION);
     }
 
+    /** Returns whether the check is an {@link EngineCheck}. */
+    public boolean isEngineCheck() {
+        return method.isAnnotationPresent(EngineCheck.class);
+    }
+
+    /** Returns whether the check is a {@link Soak} check. */
+    public boolean isSoak() {
+        return method.isAnnotationPresent(Soak.class);
+    }
+
     /** Returns whether the check needs exclusive use of its servers. */
     public boolean isExclusive() {
         return method.isAnnotationPresent(Exclusive.class)

@@ -1,7 +1,9 @@
 package dev.holdfast.lock.tck.internal.catalog;
 
 import dev.holdfast.lock.tck.Profile;
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The checks that a complete run consists of.
@@ -12,6 +14,12 @@ import java.util.List;
 public record Suite(String name, Profile rounds, List<Check> checks) {
     /** The value of {@link Profile#PROPERTY} that selects only the safety checks. */
     public static final String SAFETY = "safety";
+
+    /** The value of {@link Profile#PROPERTY} that selects the backend checks, with generous liveness limits. */
+    public static final String GATE = "gate";
+
+    /** Outlasts the stalls of a busy machine, but not the default lease, whose expiry would hide a missing release. */
+    private static final Duration GATE_ALLOWANCE = Duration.ofSeconds(5);
 
     /** Returns the suite of all checks. */
     public static Suite all(Profile rounds) {
@@ -26,6 +34,35 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
                 Check.all().stream()
                         .filter(check -> check.category() == Category.SAFETY)
                         .toList());
+    }
+
+    /** Returns the suite that judges the order and outcome of events on real servers. */
+    public static Suite gate() {
+        return new Suite(
+                GATE,
+                Profile.QUICK,
+                Check.all().stream()
+                        .filter(check -> !check.isEngineCheck() && !check.isSoak())
+                        .toList());
+    }
+
+    /** Returns the time that is added to each liveness limit. A check waits for it only if it would otherwise fail. */
+    public Duration livenessAllowance() {
+        return name.equals(GATE) ? GATE_ALLOWANCE : Duration.ZERO;
+    }
+
+    /** Returns why the suite leaves a check out, or empty if it includes the check. .ci/cases.awk reads the prefixes. */
+    public Optional<String> omission(Check check) {
+        if (checks.contains(check)) {
+            return Optional.empty();
+        }
+        if (isSafetyOnly()) {
+            return Optional.of("the safety profile has only safety checks");
+        }
+        return Optional.of(
+                check.isEngineCheck()
+                        ? "ENGINE: the gate profile leaves this check to a run on virtual time"
+                        : "SOAK: the gate profile leaves this check to the quick and full profiles");
     }
 
     public boolean isSafetyOnly() {

@@ -79,7 +79,7 @@ public interface ClientFaultChecks {
     @Rule({"G1", "G2"})
     default void required_G1_underClientPartition(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CLIENT_PARTITION, scenario -> {
-            TestClient a = ctx.newClient().warmUp();
+            TestClient a = ctx.newImpatientClient().warmUp();
             TestClient b = ctx.newClient();
             scenario.beginFault(
                     "a client's packets are dropped in both directions for longer than its lease",
@@ -107,7 +107,7 @@ public interface ClientFaultChecks {
     @Rule({"G1", "G2"})
     default void required_G1_underConnectionReset(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.CONNECTION_RESET, scenario -> {
-            TestClient a = ctx.newClient().warmUp();
+            TestClient a = ctx.newImpatientClient().warmUp();
             TestClient b = ctx.newClient().warmUp();
             scenario.beginFault(
                     "a holder's connections are reset", b.lockClient().guarantees());
@@ -139,7 +139,7 @@ public interface ClientFaultChecks {
     @Rule({"G1", "G2"})
     default void required_G1_underReplyLost(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.REPLY_LOST, scenario -> {
-            TestClient a = ctx.newClient().warmUp();
+            TestClient a = ctx.newImpatientClient().warmUp();
             TestClient b = ctx.newClient();
             scenario.beginFault(
                     "the responses to an acquire and to a release are lost",
@@ -169,7 +169,7 @@ public interface ClientFaultChecks {
     @Rule({"G1", "G2"})
     default void required_G1_underLateRequest(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.LATE_REQUEST, scenario -> {
-            TestClient a = ctx.newClient().warmUp();
+            TestClient a = ctx.newImpatientClient().warmUp();
             TestClient b = ctx.newClient();
             scenario.beginFault(
                     "an acquire and a release arrive after their callers gave up",

@@ -16,7 +16,7 @@ final class Clients {
         long from = ctx.now();
         while (true) {
             try {
-                TestClient client = ctx.newClient(options);
+                TestClient client = ctx.newImpatientClient(options);
                 client.tryAcquire(ctx.request(ctx.newLockName())
                                 .waitUpTo(ctx.harness().recovery()))
                         .ifPresent(client::release);

@@ -223,13 +223,12 @@ public interface CrossProcessChecks {
         Duration limit = ctx.serverExpiry().plus(ctx.handoffLimit().multipliedBy(2));
         List<Task<Object>> waiters = new ArrayList<>();
         for (TestClient behind : List.of(b, c)) {
-            waiters.add(ctx.startTask(behind + " waits", () -> {
+            waiters.add(LocalWaiters.start(ctx, behind, () -> {
                 Lease lease = behind.assertAcquiresWithin(
                         limit.plusSeconds(2), ctx.request(x), "the waiter before it was killed");
                 behind.assertReleases(lease);
                 return x;
             }));
-            ctx.sleep(Duration.ofMillis(30));
         }
         process.kill();
         ctx.events().add("P", Event.Kind.ENDED, "is killed while first in the queue");

@@ -22,6 +22,7 @@ import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.SkipReason;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
@@ -86,6 +87,7 @@ public interface DiscoveryChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("D2")
     default void required_D2_optionsAreCheckedBeforeServersAreCalled(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
@@ -98,6 +100,7 @@ public interface DiscoveryChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("D3")
     default void required_D3_allProblemsAreReportedTogether(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
@@ -173,6 +176,7 @@ public interface DiscoveryChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("D6")
     default void required_D6_unmetRequirementIsRefusedAtOpening(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();

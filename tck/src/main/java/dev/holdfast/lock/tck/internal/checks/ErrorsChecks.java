@@ -23,7 +23,7 @@ public interface ErrorsChecks {
     @Test
     @Rule("X1")
     default void required_X1_refusedConnectionsAreUnavailable(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         a.resetConnections();
         for (Duration wait : List.of(Duration.ZERO, Duration.ofMillis(300))) {
             long from = ctx.now();
@@ -47,7 +47,7 @@ public interface ErrorsChecks {
     @Test
     @Rule({"X1", "W2", "P1"})
     default void required_X1_silentServersAreUnavailableInTime(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         a.partition();
         for (Duration wait : List.of(
                 Duration.ZERO, Duration.ofMillis(200), ctx.operationTimeout().multipliedBy(2))) {
@@ -67,7 +67,7 @@ public interface ErrorsChecks {
     @Exclusive
     @Rule({"X1", "X5"})
     default void required_X1_pausedServersAreUnavailable(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         String x = ctx.newLockName();
         ctx.servers().pause();
         a.assertUnavailable(ctx.request(x).waitUpTo(Duration.ofMillis(200)), "the servers are paused");
@@ -98,7 +98,7 @@ public interface ErrorsChecks {
     @Test
     @Rule("X2")
     default void required_X2_unavailableIsTriedAgainUntilTheLimit(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         a.resetConnections();
         Task<Lease> waiter = ctx.startTask(
                 "A waits through an outage",
@@ -114,7 +114,7 @@ public interface ErrorsChecks {
     @Test
     @Rule("X5")
     default void required_X5_sameClientWorksAfterAnOutage(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         for (int i = 0; i < ctx.rounds(2, 10); i++) {
             if (i % 2 == 0) {
                 a.resetConnections();

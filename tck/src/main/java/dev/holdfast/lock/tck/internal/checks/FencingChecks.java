@@ -121,7 +121,7 @@ public interface FencingChecks {
         tokens.add(first.token());
         List<Task<Object>> callers = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
-            callers.add(ctx.startTask("a caller of A", () -> {
+            callers.add(LocalWaiters.start(ctx, a, () -> {
                 Lease lease = a.assertAcquiresWithin(
                         Duration.ofSeconds(30), ctx.request(x), "every holder releases it immediately");
                 tokens.add(lease.token());
@@ -129,7 +129,7 @@ public interface FencingChecks {
                 return a;
             }));
         }
-        ctx.sleep(Duration.ofMillis(50));
+
         a.assertReleases(first);
         for (Task<Object> caller : callers) {
             caller.get(Duration.ofSeconds(60));

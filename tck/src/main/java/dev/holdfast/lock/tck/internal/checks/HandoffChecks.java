@@ -59,7 +59,7 @@ public interface HandoffChecks {
     @Test
     @Rule("E7")
     default void required_E7_noHandoffWithoutTheServers(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName());
         Lease held = a.assertAcquires(request);
         Task<Boolean> waiter = LocalWaiters.start(ctx, a, () -> {

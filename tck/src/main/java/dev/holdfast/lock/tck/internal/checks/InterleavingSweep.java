@@ -17,6 +17,9 @@ import java.util.concurrent.Semaphore;
 /**
  * Runs an operation once to count its requests, and then one {@link InterleavingTrial} for each request and each rival.
  * Every trial has its own client and lock, so trials run concurrently.
+ *
+ * <p>A request is a write on a TCP connection, so the sweep works for any protocol, also an encrypted one. The cost is
+ * redundant trials for heartbeats and control frames.
  */
 final class InterleavingSweep {
     /** A pipeline saves requests, so the quick profile splits only the requests of operations that send few. */

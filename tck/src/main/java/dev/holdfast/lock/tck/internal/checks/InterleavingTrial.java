@@ -242,7 +242,7 @@ final class InterleavingTrial {
         step(crashing + " crashed");
         step(DELIVERED);
         deliver();
-        witness.release(witness.assertAcquiresWithin(
+        witness.release(witness.assertAcquiresWithinFixedLimit(
                 ctx.serverExpiry().plus(ctx.handoffLimit()),
                 ctx.request(name),
                 "the lease of " + crashing + " has ended; the late request must not extend another client's lock"));

@@ -6,6 +6,7 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckContext.LONG_WAIT;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -29,10 +30,11 @@ public interface InterruptChecks {
             Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
             Task<Object> first = ctx.startTask(
                     "B's first waiter", () -> b.tryAcquire(ctx.request(x).waitUpTo(LONG_WAIT)));
+            // Vary how far the first waiter has come with subscribing or queueing.
             ctx.sleep(Duration.ofNanos(20_000_000L + i * 1_300_000L));
-            Task<Object> second = ctx.startTask(
-                    "B's second waiter", () -> b.tryAcquire(ctx.request(x).waitUpTo(LONG_WAIT)));
-            ctx.sleep(Duration.ofMillis(10));
+            Task<Object> second =
+                    LocalWaiters.start(ctx, b, () -> b.tryAcquire(ctx.request(x).waitUpTo(LONG_WAIT)));
+
             for (Task<Object> waiter : i % 2 == 0 ? List.of(first, second) : List.of(second, first)) {
                 long from = ctx.now();
                 waiter.interrupt();
@@ -61,10 +63,11 @@ public interface InterruptChecks {
         long before = countEntriesOnceStable(ctx);
         List<Task<Object>> waiters = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
-            waiters.add(ctx.startTask(
-                    "B's waiter " + i, () -> b.tryAcquire(ctx.request(x).waitUpTo(Duration.ofSeconds(60)))));
+            waiters.add(
+                    LocalWaiters.start(ctx, b, () -> b.tryAcquire(ctx.request(x).waitUpTo(Duration.ofSeconds(60)))));
         }
-        ctx.sleep(Duration.ofMillis(60));
+        // These round trips let the first waiter subscribe or queue.
+        c.warmUp();
         long from = ctx.now();
         waiters.forEach(Task::interrupt);
         for (Task<Object> waiter : waiters) {
@@ -75,15 +78,11 @@ public interface InterruptChecks {
                     thrown);
             ctx.timing().assertWithin("ending ten interrupted waits", from, waiter.endedAt(), CheckContext.SLACK);
         }
-        long left = ctx.servers().countEntries();
-        while (left > before && ctx.since(from).compareTo(Duration.ofSeconds(3)) < 0) {
-            ctx.sleep(Duration.ofMillis(20));
-            left = ctx.servers().countEntries();
-        }
+        long left = ServerEntries.awaitBaseline(ctx, before, Duration.ofSeconds(3));
         assertTrue(
-                left <= before,
+                left == 0,
                 "ten waiters were interrupted, and the servers have %d entries more than before they waited",
-                left - before);
+                left);
         a.assertReleases(held);
         c.assertReleases(c.assertAcquires(ctx.request(x)));
     }
@@ -102,6 +101,7 @@ public interface InterruptChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("W7")
     default void required_W7_interruptedCallerMakesNoAttempt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();

@@ -12,6 +12,7 @@ import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
@@ -30,14 +31,15 @@ public interface LeaseChecks {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE,
                 "the client ends a fixed lease if a session or a connection holds the lock");
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
         long requestedAt = ctx.now();
         Lease held = a.assertAcquires(ctx.request(x).fixedLease(ctx.lease()));
         a.partition();
         Optional<Lease> next = Optional.empty();
-        while (next.isEmpty() && ctx.since(requestedAt).compareTo(ctx.lease().multipliedBy(3)) < 0) {
+        Duration limit = ctx.lease().multipliedBy(3).plus(ctx.livenessAllowance());
+        while (next.isEmpty() && ctx.since(requestedAt).compareTo(limit) < 0) {
             next = b.tryAcquire(ctx.request(x));
             ctx.sleep(Duration.ofMillis(5));
         }
@@ -59,7 +61,7 @@ public interface LeaseChecks {
     @Test
     @Rule({"L1", "N1"})
     default void required_L1_serverHoldsForTheWholeLeaseAfterARenewal(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x));
@@ -147,6 +149,7 @@ public interface LeaseChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("L5")
     default void required_L5_leaseOfNothingIsRefused(CheckContext ctx) throws Exception {
         LockRequest request = LockRequest.of(ctx.newLockName());
@@ -207,7 +210,7 @@ public interface LeaseChecks {
                 "A's lease is renewed: " + Describe.lease(held));
         assertTrue(held.isHeld(), "A lost its lease before maxHold: %s", Describe.lease(held));
         ctx.timing().waitUntil("A's lease is lost by maxHold", ctx.lease(), () -> !held.isHeld());
-        ctx.timing().assertWithin("maxHold", from, ctx.now(), maxHold.plusMillis(10));
+        ctx.safetyTiming().assertWithin("maxHold", from, ctx.now(), maxHold.plusMillis(10));
         assertEquals("its state", LeaseState.LOST, held.state());
         ctx.timing().waitUntil("A is notified of the loss", CheckContext.SLACK, loss::isDone);
         assertEquals(
@@ -219,7 +222,7 @@ public interface LeaseChecks {
     @Rule("L8")
     default void required_L8_deadHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
         boolean useDefaultLease = ctx.clock().isVirtual() || ctx.rounds(0, 1) == 1;
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(
@@ -250,7 +253,7 @@ public interface LeaseChecks {
     @Test
     @Rule({"L9", "R1", "R2"})
     default void required_L9_lateReleaseOfAnExpiredHoldChecksTheOwner(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();

@@ -52,14 +52,14 @@ public interface LeaseValidityChecks {
             ctx.sleep(Duration.ofMillis(5));
         }
         assertEquals("remaining() of a lease that is not held", Duration.ZERO, held.remaining());
-        ctx.timing().assertWithin("the lease's validity", from, ctx.now(), first.plusMillis(10));
+        ctx.safetyTiming().assertWithin("the lease's validity", from, ctx.now(), first.plusMillis(10));
         ctx.timing().assertNotBefore("isHeld() turned false", from, ctx.now(), first.minusMillis(1));
     }
 
     @Test
     @Rule({"L2", "N2"})
     default void required_L2_heldEndsInTimeWithoutServers(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         List<Lease> leases = new ArrayList<>();
         for (String x : ctx.newLockNames(5)) {
             leases.add(a.assertAcquires(ctx.request(x)));
@@ -70,7 +70,7 @@ public interface LeaseValidityChecks {
             lease.onLost(loss::complete);
             long from = ctx.now();
             Duration left = lease.remaining();
-            ctx.timing()
+            ctx.safetyTiming()
                     .waitUntil(
                             "isHeld() is false although no server responds", left.plusMillis(5), () -> !lease.isHeld());
             long lost = ctx.now();
@@ -167,7 +167,7 @@ public interface LeaseValidityChecks {
     @Test
     @Rule("L10")
     default void required_L10_checkpointAsksForWhatIsLeftAndNoServer(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         a.partition();
         Duration left = held.remaining();
@@ -175,8 +175,8 @@ public interface LeaseValidityChecks {
         held.checkpoint(Duration.ZERO);
         held.checkpoint(left.dividedBy(4));
         assertCheckpointFails(held, left.plusMillis(1));
-        ctx.timing().assertWithin("three checkpoints without a server", from, ctx.now(), CheckContext.SLACK);
-        ctx.timing().waitUntil("the lease expires", left.plusMillis(5), () -> !held.isHeld());
+        ctx.safetyTiming().assertWithin("three checkpoints without a server", from, ctx.now(), CheckContext.SLACK);
+        ctx.safetyTiming().waitUntil("the lease expires", left.plusMillis(5), () -> !held.isHeld());
         assertCheckpointFails(held, Duration.ZERO);
     }
 

@@ -10,6 +10,7 @@ import dev.holdfast.lock.LockEvent;
 import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.Test;
 public interface ListenerChecks {
 
     @Test
+    @EngineCheck
     @Rule("S1")
     default void required_S1_eachListenerIsToldOnceAndMayBlock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
@@ -63,6 +65,7 @@ public interface ListenerChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("S2")
     default void required_S2_nobodyIsToldOfARelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
@@ -84,6 +87,7 @@ public interface ListenerChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("S6")
     default void required_S6_slowAndFailingListenersDelayNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
@@ -126,6 +130,7 @@ public interface ListenerChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("S7")
     default void required_S7_lateListenerIsToldToo(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
@@ -145,6 +150,7 @@ public interface ListenerChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("S6")
     default void required_S6_slowListenersOfTheClientDelayNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
@@ -186,6 +192,7 @@ public interface ListenerChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("S8")
     default void required_S8_listenersHearEachStoryInOrderAndItsEndOnce(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();

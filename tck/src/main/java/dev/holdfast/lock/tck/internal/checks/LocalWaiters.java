@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Sets up handoffs between callers of the same client. */
+/** Starts callers that wait for a lock, and sets up handoffs between callers of the same client. */
 final class LocalWaiters {
     /** Outlasts any check step that keeps a waiter waiting. */
     static final Duration WAIT = Duration.ofSeconds(20);
@@ -29,8 +29,7 @@ final class LocalWaiters {
         });
         try (registration) {
             Task<T> waiter = ctx.startTask("a waiter of " + client, acquire);
-            ctx.timing()
-                    .waitUntil("a second caller of " + client + " waits", WAIT, () -> waiting.get() || waiter.isDone());
+            ctx.timing().waitUntil("a caller of " + client + " waits", WAIT, () -> waiting.get() || waiter.isDone());
             return waiter;
         }
     }

@@ -7,6 +7,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -94,7 +95,7 @@ public interface LossChecks {
     @Test
     @Rule({"S4", "L3"})
     default void required_S4_cutOffHolderKnowsBeforeAnotherIsGranted(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         List<Task<Lease>> waiters = new ArrayList<>();
         for (String x : ctx.newLockNames(ctx.rounds(8, 50))) {
@@ -121,6 +122,7 @@ public interface LossChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("S5")
     default void required_S5_lossIsToldWhenThePromiseEnds(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();

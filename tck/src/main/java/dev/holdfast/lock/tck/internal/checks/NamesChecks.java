@@ -8,6 +8,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.HostileNames;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
@@ -100,6 +101,7 @@ public interface NamesChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("M2")
     default void required_M2_otherStringsAreRefused(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();

@@ -7,6 +7,7 @@ import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Classified;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
+import dev.holdfast.lock.tck.internal.catalog.Soak;
 import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.JvmResources;
@@ -52,6 +53,7 @@ public interface NemesisChecks {
     }
 
     @Test
+    @Soak
     @Rule({"G6", "E1", "E5", "F1", "W2", "X5", "C5"})
     default void required_G6_faultsAtRandomBreakNoPromise(CheckContext ctx) throws Exception {
         Duration length =
@@ -72,6 +74,7 @@ public interface NemesisChecks {
     @Test
     @Exclusive(inProcess = true)
     @Classified(Category.LIVENESS)
+    @Soak
     @Rule({"G7", "E5", "C5", "C8"})
     default void required_G7_loadUnderFaultsLeavesNothingBehind(CheckContext ctx) throws Exception {
         boolean isVirtual = ctx.clock().isVirtual();

@@ -69,9 +69,9 @@ public interface NodeLossChecks {
     }
 
     private static void assertProgressDuring(CheckContext ctx, Injection injection) throws Exception {
-        TestClient a = ctx.newClient();
-        TestClient b = ctx.newClient();
-        TestClient w = ctx.newClient();
+        TestClient a = ctx.newImpatientClient();
+        TestClient b = ctx.newImpatientClient();
+        TestClient w = ctx.newImpatientClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x));
         Task<Lease> waiter = startWaiter(ctx, w, x);
@@ -97,15 +97,15 @@ public interface NodeLossChecks {
     @Rule({"G4", "G1", "G2"})
     default void required_G4_pausedMinorityReturnsAndGrantsNothing(CheckContext ctx) throws Exception {
         for (List<ServerNode> minority : minorities(ctx, Fault.NODE_LOSS)) {
-            TestClient a = ctx.newClient();
-            TestClient b = ctx.newClient();
+            TestClient a = ctx.newImpatientClient();
+            TestClient b = ctx.newImpatientClient();
             String x = ctx.newLockName();
             Lease held = a.assertAcquires(ctx.request(x));
             Action resume = inject(ctx, new NodePause(ctx.clock(), minority));
             b.assertReleases(b.assertAcquiresAfterRecovery(ctx.newLockName(), "a minority is paused"));
             boolean kept = held.isHeld();
             resume.run();
-            for (TestClient client : List.of(b, ctx.newClient())) {
+            for (TestClient client : List.of(b, ctx.newImpatientClient())) {
                 Optional<Lease> stolen = tryAcquireOnceAvailable(ctx, client, x);
                 assertTrue(
                         stolen.isEmpty() || !held.isHeld(),
@@ -132,7 +132,7 @@ public interface NodeLossChecks {
     default void required_G5_majorityIsLostAndNobodyIsGranted(CheckContext ctx) throws Exception {
         List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
         TestClient a = ctx.newClient("operation-timeout=2s");
-        TestClient b = ctx.newClient();
+        TestClient b = ctx.newImpatientClient();
         TestClient w = ctx.newClient("operation-timeout=2s");
         String x = ctx.newLockName();
         String y = ctx.newLockName();
@@ -158,7 +158,7 @@ public interface NodeLossChecks {
             }
         }
         Duration longest = ctx.since(faultStart).plus(ctx.serverExpiry()).plus(ctx.handoffLimit());
-        ctx.timing().waitUntil("A's lease expires because it cannot be renewed", longest, () -> !held.isHeld());
+        ctx.safetyTiming().waitUntil("A's lease expires because it cannot be renewed", longest, () -> !held.isHeld());
         ctx.sleep(ctx.lease().dividedBy(3));
         assertTrue(!waiter.isDone() || waiter.failed(), "a waiter was granted %s without a quorum", x);
         heal.run();
@@ -202,11 +202,10 @@ public interface NodeLossChecks {
     }
 
     private static Task<Lease> startWaiter(CheckContext ctx, TestClient w, String x) throws InterruptedException {
-        Task<Lease> waiter = ctx.startTask(
-                w + " waits for " + x,
+        return LocalWaiters.start(
+                ctx,
+                w,
                 () -> w.acquire(ctx.request(x).waitUpTo(ctx.harness().recovery().multipliedBy(4))));
-        ctx.sleep(RETRY_DELAY);
-        return waiter;
     }
 
     /** Makes one attempt, and retries while the servers are unavailable. */

@@ -15,7 +15,7 @@ final class PartitionedVictim implements Victim {
 
     PartitionedVictim(CheckContext ctx) throws Exception {
         this.ctx = ctx;
-        client = ctx.newClient().warmUp();
+        client = ctx.newImpatientClient().warmUp();
     }
 
     private Lease lease() {

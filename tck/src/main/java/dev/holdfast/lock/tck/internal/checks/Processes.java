@@ -10,9 +10,17 @@ import dev.holdfast.lock.tck.process.TakerProcess;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Semaphore;
 
 /** Starts and drives lock clients in separate JVMs. */
 final class Processes {
+    /**
+     * Starting a JVM takes seconds of CPU time. More starts than processors would delay the renewals of other checks,
+     * and a check that waits here can often reuse the JVM of one that has ended.
+     */
+    private static final Semaphore STARTING =
+            new Semaphore(Math.max(2, Runtime.getRuntime().availableProcessors()), true);
+
     private Processes() {}
 
     static TakerProcess start(CheckContext ctx, String label, History history) throws Exception {
@@ -22,7 +30,13 @@ final class Processes {
     static TakerProcess start(CheckContext ctx, String label, History history, Map<String, String> environment)
             throws Exception {
         assumeSupported(ctx);
-        TakerProcess process = TakerProcess.start(label, ctx.harness().uri(), history, environment);
+        TakerProcess process;
+        STARTING.acquire();
+        try {
+            process = TakerProcess.start(label, ctx.harness().uri(), history, environment);
+        } finally {
+            STARTING.release();
+        }
         ctx.onCleanup(process::close);
         ctx.events().include(history);
         ctx.events().add(label, Event.Kind.NOTE, "is started");

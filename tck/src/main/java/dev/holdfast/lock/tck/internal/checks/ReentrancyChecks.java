@@ -10,6 +10,7 @@ import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -70,10 +71,11 @@ public interface ReentrancyChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("O1")
     default void required_O1_nestingAsksNoServer(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName()).reentrant();
         Lease outer = a.assertAcquires(request);
         a.resetConnections();
@@ -215,6 +217,7 @@ public interface ReentrancyChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule({"O7", "W4"})
     default void required_O7_selfDeadlockExplainsItself(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();

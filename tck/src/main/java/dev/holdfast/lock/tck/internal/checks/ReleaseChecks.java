@@ -11,6 +11,7 @@ import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -44,7 +45,7 @@ public interface ReleaseChecks {
     @Test
     @Rule({"R1", "R3"})
     default void required_R1_marksAreOfTheAcquisitionAndNotOfTheClient(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();
         Lease first = a.assertAcquires(ctx.requestWithDefaultLease(x));
@@ -98,7 +99,7 @@ public interface ReleaseChecks {
     @Test
     @Rule({"R2", "R3"})
     default void required_R2_resentReleaseHurtsNobody(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();
@@ -118,7 +119,7 @@ public interface ReleaseChecks {
     @Test
     @Rule("R3")
     default void required_R3_lostAnswerIsUnknownAndTheNameIsFree(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
@@ -133,7 +134,7 @@ public interface ReleaseChecks {
     @Test
     @Rule("R3")
     default void required_R3_unansweredReleaseIsRepeated(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
@@ -153,9 +154,10 @@ public interface ReleaseChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule({"R4", "R3"})
     default void required_R4_closeThrowsNothingAndTheBodysExceptionWins(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x).fixedLease(ctx.lease().dividedBy(4)));
         ctx.timing().waitUntil("a short lease has ended", Duration.ofSeconds(5), () -> !held.isHeld());
@@ -183,7 +185,7 @@ public interface ReleaseChecks {
 
     private static void assertTryWithResourcesKeepsException(CheckContext ctx, IllegalStateException own)
             throws Exception {
-        TestClient b = ctx.newClient().warmUp();
+        TestClient b = ctx.newImpatientClient().warmUp();
         try (Lease lease = b.assertAcquires(ctx.request(ctx.newLockName()))) {
             b.resetConnections();
             assertTrue(lease.isHeld(), "not held immediately after the disconnect: %s", Describe.lease(lease));
@@ -252,7 +254,7 @@ public interface ReleaseChecks {
     @Test
     @Rule({"R6", "R3"})
     default void required_R6_sameClientCanAcquireAfterAFailedRelease(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
         a.resetConnections();
@@ -306,6 +308,7 @@ public interface ReleaseChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule("R8")
     default void required_R8_runTellsALossUnlessItsBodyThrew(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();

@@ -8,6 +8,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -56,7 +57,7 @@ public interface RenewalChecks {
     @Test
     @Rule("N2")
     default void required_N2_unansweredRenewalsProlongNothing(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         List<LeaseLoss> notifications = new CopyOnWriteArrayList<>();
         held.onLost(notifications::add);
@@ -81,7 +82,7 @@ public interface RenewalChecks {
     @Test
     @Rule("N3")
     default void required_N3_shortOutageCostsNothing(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         List<Lease> leases = new ArrayList<>();
         List<LeaseLoss> losses = new CopyOnWriteArrayList<>();
         for (String x : ctx.newLockNames(3)) {
@@ -133,7 +134,7 @@ public interface RenewalChecks {
     @Rule("N4")
     default void required_N4_refusedRenewalProlongsNobody(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
-        TestClient b = ctx.newClient().warmUp();
+        TestClient b = ctx.newImpatientClient().warmUp();
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x));
@@ -227,15 +228,19 @@ public interface RenewalChecks {
     @Test
     @Rule("N5")
     default void required_N5_lateRenewalBringsNothingBack(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x));
+        RequestCounter requests = RequestCounter.start(ctx, a);
         a.delayNextRequest();
-        ctx.sleep(ctx.lease().dividedBy(3).plusMillis(20));
+        // The first renewal is due after a third of the lease. Earlier requests are heartbeats.
+        ctx.sleep(ctx.lease().dividedBy(3));
+        requests.awaitMoreThan(0, () -> !held.isHeld(), Duration.ofMillis(20));
         a.release(held);
         a.deliverDelayed();
-        ctx.sleep(Duration.ofMillis(30));
+        // These round trips let the late renewal go first.
+        b.warmUp();
         b.assertReleases(b.assertAcquiresWithin(
                 ctx.handoffLimit(), ctx.request(x), "A released it; its late renewal must not restore the lock"));
     }
@@ -246,7 +251,7 @@ public interface RenewalChecks {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE || !ctx.harness().holdsShareConnections(),
                 "locks that share a session or connection are lost together");
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         // A backend may put two locks on one connection while another is still opening, so open them beforehand.
         for (int round = 0; round < 2; round++) {
             List<Lease> warmUp = new ArrayList<>();
@@ -274,7 +279,7 @@ public interface RenewalChecks {
     @Test
     @Rule({"N4", "E1", "S4"})
     default void required_N4_prolongingAtTheEdgeOfALeaseIsOneStep(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         // B polls heavily, which may slow the servers; this check is about ownership, not speed.
         TestClient b = ctx.newClient("operation-timeout=2s").warmUp();
         TestClient c = ctx.newClient();
@@ -340,6 +345,7 @@ public interface RenewalChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule({"N6", "S5"})
     default void required_N6_hangingRenewalsDelayNoLossSignal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=5s", "close-timeout=0s").warmUp();

@@ -7,6 +7,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
+import dev.holdfast.lock.tck.internal.catalog.Soak;
 import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
@@ -126,24 +127,19 @@ public interface ResourceChecks {
         TestClient b = ctx.newClient();
         List<Task<Object>> waiters = new ArrayList<>();
         for (String x : ctx.newLockNames(10)) {
-            Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
-            waiters.add(ctx.startTask(
-                    "B waits for " + held.name(),
-                    () -> b.tryAcquire(ctx.request(x).waitUpTo(Duration.ofSeconds(60)))));
+            a.assertAcquires(ctx.requestWithDefaultLease(x));
+            waiters.add(
+                    LocalWaiters.start(ctx, b, () -> b.tryAcquire(ctx.request(x).waitUpTo(Duration.ofSeconds(60)))));
         }
-        ctx.sleep(Duration.ofMillis(50));
+        // These round trips let the last waiter subscribe or queue.
+        b.warmUp();
         b.close();
         a.close();
         for (Task<Object> waiter : waiters) {
             waiter.assertEndsWithin(Duration.ofSeconds(5));
         }
-        long from = ctx.now();
-        long left = ctx.servers().countEntries();
-        while (left > before && ctx.since(from).compareTo(Duration.ofSeconds(3)) < 0) {
-            ctx.sleep(Duration.ofMillis(20));
-            left = ctx.servers().countEntries();
-        }
-        assertTrue(left <= before, "both clients are closed, and the servers have %d entries left", left - before);
+        long left = ServerEntries.awaitBaseline(ctx, before, Duration.ofSeconds(3));
+        assertTrue(left == 0, "both clients are closed, and the servers have %d entries left", left);
     }
 
     @Test
@@ -203,23 +199,15 @@ public interface ResourceChecks {
             }
             a.assertReleases(held);
         }
-        long from = ctx.now();
-        long left = ctx.servers().countEntries();
         // A request that B gave up may be granted late, and its lock may then stay until it expires (X4).
-        Duration limit = ctx.serverExpiry().plusSeconds(3);
-        while (left > before && ctx.since(from).compareTo(limit) < 0) {
-            ctx.sleep(Duration.ofMillis(20));
-            left = ctx.servers().countEntries();
-        }
+        long left = ServerEntries.awaitBaseline(ctx, before, ctx.serverExpiry().plusSeconds(3));
         assertTrue(
-                left <= before,
-                "%d locks were acquired and released, and the servers have %d entries left",
-                rounds,
-                left - before);
+                left == 0, "%d locks were acquired and released, and the servers have %d entries left", rounds, left);
     }
 
     @Test
     @Exclusive(inProcess = true)
+    @Soak
     @Rule("C8")
     default void required_C8_idleNamesCostNoClientMemory(CheckContext ctx) throws Exception {
         LockClient locks = ctx.newClient().lockClient();

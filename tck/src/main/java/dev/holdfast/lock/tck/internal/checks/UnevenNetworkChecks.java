@@ -54,6 +54,7 @@ public interface UnevenNetworkChecks {
         }
     }
 
+    /** Fairness NONE promises no order, so this check would fail correct providers unless their harness opts in. */
     @Test
     @Rule("W12")
     default void required_W12_distantWaiterIsNotStarvedByANearClient(CheckContext ctx) throws Exception {

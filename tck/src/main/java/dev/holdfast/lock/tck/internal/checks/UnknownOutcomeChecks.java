@@ -30,7 +30,7 @@ public interface UnknownOutcomeChecks {
     @Test
     @Rule({"X2", "P3"})
     default void required_P3_repeatedAttemptFindsItsOwnMark(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = acquireWithLostResponse(ctx, a, ctx.requestWithDefaultLease(x));
@@ -44,7 +44,7 @@ public interface UnknownOutcomeChecks {
     @Test
     @Rule({"L1", "P3"})
     default void required_P3_repeatedAttemptHasAWholeLease(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = acquireWithLostResponse(ctx, a, ctx.request(x).fixedLease(ctx.lease()));
@@ -63,7 +63,7 @@ public interface UnknownOutcomeChecks {
     @Test
     @Rule({"X3", "P4"})
     default void required_X3_unclearAcquireHoldsNothing(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         a.dropNextReply();
@@ -84,14 +84,20 @@ public interface UnknownOutcomeChecks {
     default void required_X3_interruptedRequestHoldsNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
-        // Interrupt before, during and after the server executes the request. The full profile tries more instants.
-        int rounds = ctx.rounds(4, 200);
-        for (int i = 1; i <= rounds; i++) {
+        Duration oneWay = Duration.ofMillis(60);
+        for (int i = 0; i < ctx.rounds(4, 200); i++) {
             String x = ctx.newLockName();
-            a.addLatency(Duration.ofMillis(60));
+            a.addLatency(oneWay);
+            RequestCounter requests = RequestCounter.start(ctx, a);
             Task<Optional<Lease>> caller =
                     ctx.startTask("A's caller", () -> a.tryAcquire(ctx.requestWithDefaultLease(x)));
-            ctx.sleep(Duration.ofMillis(i == rounds ? 80 : i * 37L % 130));
+            // Interrupt at each of the first requests: once on its way to the server, and once on its way back.
+            int earlier = i / 2 % 3;
+            requests.awaitMoreThan(
+                    earlier, caller::isDone, oneWay.multipliedBy(2L * earlier).plusMillis(10));
+            if (i % 2 == 1) {
+                ctx.sleep(oneWay.multipliedBy(4).dividedBy(3));
+            }
             caller.interrupt();
             long from = ctx.now();
             caller.assertEndsWithin(ctx.operationTimeout().plus(CheckContext.SLACK));
@@ -109,15 +115,15 @@ public interface UnknownOutcomeChecks {
     @Test
     @Rule({"X4", "X3", "P4"})
     default void required_X4_lateRequestHoldsNothingForLong(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         a.delayNextRequest();
         a.assertUnavailable(ctx.requestWithTripleLease(x), "its only request was delayed");
         a.deliverDelayed();
         long delivered = ctx.now();
-        // The late request may or may not beat B. Either way its lock must be gone soon.
-        ctx.sleep(Duration.ofMillis(20));
+        // These round trips let the late request go first. Whether it does or not, its lock must be gone soon.
+        b.warmUp();
         b.assertAcquiresWithin(
                 ctx.serverExpiry().multipliedBy(3).plus(ctx.handoffLimit()),
                 ctx.request(x),
@@ -133,15 +139,20 @@ public interface UnknownOutcomeChecks {
     @Test
     @Rule({"X4", "X3"})
     default void required_X4_lateRequestIsUndoneInTheBackground(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
+        RequestCounter requests = RequestCounter.start(ctx, a);
         a.delayNextRequest();
         a.assertUnavailable(ctx.requestWithDefaultLease(x), "its only request was delayed");
-        // By now a cleanup release has succeeded, which proves nothing about a request that is still in flight.
-        ctx.sleep(Duration.ofMillis(700));
+        // Let a cleanup release go first; it proves nothing about a request in flight. A backend may need none.
+        long gaveUp = ctx.now();
+        Duration patience = Duration.ofMillis(700);
+        requests.awaitMoreThan(requests.seen(), () -> ctx.since(gaveUp).compareTo(patience) > 0, patience);
+        // The first request may only set up a connection. B's round trips give the release time to follow.
+        b.warmUp();
         a.deliverDelayed();
-        ctx.sleep(Duration.ofMillis(20));
+        b.warmUp();
         b.assertAcquiresWithin(
                 CLEANUP_LIMIT,
                 ctx.request(x),

@@ -9,6 +9,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
@@ -193,8 +194,8 @@ public interface WaitLimitChecks {
     @Rule("W2")
     default void required_W2_waitsEndInTimeAlthoughServersFallSilent(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
-        TestClient partitioned = ctx.newClient().warmUp();
-        TestClient delayed = ctx.newClient().warmUp();
+        TestClient partitioned = ctx.newImpatientClient().warmUp();
+        TestClient delayed = ctx.newImpatientClient().warmUp();
         List<Task<Object>> tasks = new ArrayList<>();
         for (TestClient b : List.of(partitioned, delayed)) {
             for (int millis : List.of(700, 1100, 1300, 1600, 2000)) {
@@ -224,6 +225,7 @@ public interface WaitLimitChecks {
     }
 
     @Test
+    @EngineCheck
     @Rule({"W3", "L5"})
     default void required_W3_negativeWaitIsRefused(CheckContext ctx) throws Exception {
         LockRequest request = ctx.request(ctx.newLockName());

@@ -51,7 +51,7 @@ public interface WaitingChecks {
     @Test
     @Rule({"W5", "L8"})
     default void required_W5_grantedSoonAfterTheLeaseEnds(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
         List<Task<Lease>> waiters = new ArrayList<>();
@@ -59,12 +59,13 @@ public interface WaitingChecks {
             TestClient waiter = waiters.size() % 2 == 0 ? b : c;
             Lease held = a.assertAcquires(ctx.request(x));
             ctx.log("A is about to be partitioned, holding " + Describe.lease(held));
-            waiters.add(ctx.startTask(
-                    waiter + " waits for " + x,
+            waiters.add(LocalWaiters.start(
+                    ctx,
+                    waiter,
                     () -> waiter.assertAcquiresWithin(
                             LONG_WAIT, ctx.request(x), "its holder A was partitioned for longer than its lease")));
         }
-        ctx.sleep(Duration.ofMillis(20));
+
         a.partition();
         long gone = ctx.now();
         for (Task<Lease> waiter : waiters) {
@@ -90,21 +91,22 @@ public interface WaitingChecks {
         // Three waiters time out: its client's only waiter, one whose client has another waiter, and the last in the
         // queue.
         List<Task<Optional<Lease>>> quitters = new ArrayList<>();
-        quitters.add(ctx.startTask(
-                quitting + " waits 250 ms",
-                () -> quitting.tryAcquire(ctx.request(x).waitUpTo(CheckContext.SHORT_WAIT))));
-        ctx.sleep(Duration.ofMillis(20));
-        quitters.add(ctx.startTask(
-                both + " waits 250 ms", () -> both.tryAcquire(ctx.request(x).waitUpTo(CheckContext.SHORT_WAIT))));
-        ctx.sleep(Duration.ofMillis(20));
-        Task<Lease> behind = ctx.startTask(
-                both + "'s next waiter",
+        quitters.add(LocalWaiters.start(
+                ctx, quitting, () -> quitting.tryAcquire(ctx.request(x).waitUpTo(CheckContext.SHORT_WAIT))));
+
+        quitters.add(LocalWaiters.start(
+                ctx, both, () -> both.tryAcquire(ctx.request(x).waitUpTo(CheckContext.SHORT_WAIT))));
+
+        Task<Lease> behind = LocalWaiters.start(
+                ctx,
+                both,
                 () -> both.assertAcquiresWithin(LONG_WAIT, ctx.request(x), "the waiters ahead of it are done"));
-        ctx.sleep(Duration.ofMillis(20));
-        Task<Lease> end = ctx.startTask(
-                last + " waits",
+
+        Task<Lease> end = LocalWaiters.start(
+                ctx,
+                last,
                 () -> last.assertAcquiresWithin(LONG_WAIT, ctx.request(x), "the waiters ahead of it are done"));
-        ctx.sleep(Duration.ofMillis(20));
+
         quitters.add(ctx.startTask(
                 quitting + " waits again",
                 () -> quitting.tryAcquire(ctx.request(x).waitUpTo(CheckContext.SHORT_WAIT))));

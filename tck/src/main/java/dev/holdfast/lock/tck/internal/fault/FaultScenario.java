@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Evaluates exclusion, token order and progress under one fault. A violation fails the check if the provider claims the
  * property; otherwise it is reported as a counterexample.
+ *
+ * <p>A fault that is declared impossible counts as claimed, or that declaration would be the cheapest way to
+ * CORRECTNESS. One scenario covers all three properties, on several locks, because a real fault takes seconds.
  */
 public final class FaultScenario {
     private static final int SYNC_SAMPLES = 5;

@@ -68,6 +68,7 @@ final class InjectionRun {
         clients.add(holder);
         TestClient rival = ctx.newLongLivedClient();
         clients.add(rival);
+        // The claims come from a client opened after the set-up, because a replica, for example, changes them.
         scenario.beginFault(injection.name(), rival.lockClient().guarantees());
 
         List<String> freeLocks = ctx.newLockNames(ctx.rounds(2, 10));
@@ -246,7 +247,10 @@ final class InjectionRun {
 
     private boolean isPastRetryLimit(long from) {
         Duration limit = MatrixCell.PROGRESS_FAULTS.contains(fault)
-                ? ctx.harness().recovery().plus(ctx.clock().stalls(from, ctx.now()))
+                ? ctx.harness()
+                        .recovery()
+                        .plus(ctx.livenessAllowance())
+                        .plus(ctx.clock().stalls(from, ctx.now()))
                 : ctx.harness().operationTimeout().multipliedBy(2);
         return ctx.since(from).compareTo(limit) > 0;
     }

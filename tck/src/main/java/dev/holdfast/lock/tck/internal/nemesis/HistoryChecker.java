@@ -88,14 +88,14 @@ public final class HistoryChecker {
     }
 
     /** One acquisition attempt of a worker, and the resulting hold. */
-    public final class Attempt {
+    public final class AcquireCall {
         private final String worker;
         private final Counter counter;
         private final int revocations;
         private final long requestedAt = ctx.now();
         private int valueRead = -1;
 
-        Attempt(String worker, Counter counter) {
+        AcquireCall(String worker, Counter counter) {
             this.worker = worker;
             this.counter = counter;
             revocations = counter.revocations();

@@ -62,7 +62,7 @@ final class NemesisWorker implements Callable<String> {
         boolean releasesTwice = random.nextInt(5) == 0;
         Duration hold = Duration.ofNanos(NemesisSchedule.randomFraction(random, ctx.lease(), 0.005, fixed ? 1.2 : 0.3));
         LockRequest request = ctx.request(counter.name()).waitUpTo(wait);
-        HistoryChecker.Attempt attempt = run.checker().new Attempt(name, counter);
+        HistoryChecker.AcquireCall attempt = run.checker().new AcquireCall(name, counter);
         Optional<Lease> granted = tryAcquire(attempt, fixed ? request.fixedLease(ctx.lease()) : request, wait);
         if (granted.isEmpty()) {
             return;
@@ -85,7 +85,7 @@ final class NemesisWorker implements Callable<String> {
         }
     }
 
-    private Optional<Lease> tryAcquire(HistoryChecker.Attempt attempt, LockRequest request, Duration wait)
+    private Optional<Lease> tryAcquire(HistoryChecker.AcquireCall attempt, LockRequest request, Duration wait)
             throws InterruptedException {
         LockClient lockClient = client.lockClient();
         try {
@@ -107,7 +107,7 @@ final class NemesisWorker implements Callable<String> {
     }
 
     /** Holds the lock for the given time or until it is lost. */
-    private void hold(HistoryChecker.Attempt attempt, Lease lease, Duration hold) throws InterruptedException {
+    private void hold(HistoryChecker.AcquireCall attempt, Lease lease, Duration hold) throws InterruptedException {
         long from = ctx.now();
         Duration step = hold.dividedBy(5).plusNanos(1);
         while (attempt.holds(lease) && ctx.since(from).compareTo(hold) < 0) {

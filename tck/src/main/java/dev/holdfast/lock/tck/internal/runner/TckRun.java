@@ -86,9 +86,8 @@ public final class TckRun {
         });
     }
 
-    /** Returns whether the check belongs to the profile of this run. */
-    public boolean includes(Check check) {
-        return suite.checks().contains(check);
+    public Suite suite() {
+        return suite;
     }
 
     public Report report() {

@@ -1,0 +1,57 @@
+package dev.holdfast.lock.tck;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.LockGuarantees;
+import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.tck.internal.catalog.Category;
+import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Suite;
+import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+/** Verifies which checks the gate profile keeps, and which limits it extends. */
+class GateProfileTest {
+    private static final Duration LIMIT = Duration.ofMillis(250);
+
+    @Test
+    void defaultProfileHasEveryCheckAndNoAllowance() {
+        assertThat(Profile.suite("quick").checks()).isEqualTo(Check.all());
+        assertThat(Profile.suite("quick").livenessAllowance()).isZero();
+        assertThat(Profile.suite("full").livenessAllowance()).isZero();
+    }
+
+    @Test
+    void gateKeepsEveryCheckOfTheVerdictExceptRandomFaults() {
+        assertThat(Profile.suite("gate").checks())
+                .containsAll(Check.all().stream()
+                        .filter(check -> check.category() == Category.SAFETY
+                                || check.family().matches("NodeLoss|Fencing"))
+                        .filter(check -> !check.family().equals("Nemesis"))
+                        .toList())
+                .noneMatch(check -> check.isEngineCheck() || check.isSoak());
+    }
+
+    @Test
+    void gateExtendsLivenessLimitsButNotSafetyLimits() throws Exception {
+        long late = LIMIT.multipliedBy(2).toNanos();
+        CheckContext gate = context(Suite.gate());
+        CheckContext quick = context(Suite.all(Profile.QUICK));
+
+        gate.timing().assertWithin("a grant", 0, late, LIMIT);
+
+        assertThatThrownBy(() -> gate.safetyTiming().assertWithin("an expiry", 0, late, LIMIT))
+                .hasMessageContaining("an expiry took");
+        assertThatThrownBy(() -> quick.timing().assertWithin("a grant", 0, late, LIMIT))
+                .hasMessageContaining("a grant took");
+    }
+
+    private static CheckContext context(Suite suite) {
+        MemoryHarness harness = new MemoryHarness(true);
+        LockGuarantees guarantees = new MemoryLockProvider().declared();
+        return new CheckContext(
+                harness, new CheckContext.Settings(harness.testClock(), suite, false, guarantees, guarantees), false);
+    }
+}
