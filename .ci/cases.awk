@@ -1,23 +1,12 @@
-# Compares the test reports with tck/CASES.md (the first file), which describes its own format; the report files follow.
-# Prints a sentence for each case whose tests were not executed and passed; exits with 1 if there was any.
-
-function wrong(sentence) {
-  print "FAILED: " sentence
-  red = 1
-}
+# Compares the test reports with tck/CASES.md, which describes its own format. Needs common.awk. The files are the plan,
+# CASES.md and the reports. Prints a sentence for each case whose tests did not pass; exits with 1 if there was any.
 
 function trimmed(text) {
   gsub(/^[ \t]+|[ \t]+$/, "", text)
   return text
 }
 
-function attribute(name,    value) {
-  if (!match($0, " " name "=\"[^\"]*\"")) return ""
-  value = substr($0, RSTART + 1, RLENGTH - 2)
-  return substr(value, index(value, "\"") + 1)
-}
-
-FILENAME == ARGV[1] {
+FILENAME == ARGV[2] {
   if (!/^\| R-[0-9]/) next
   if (split($0, cell, "|") != 6) { wrong(FILENAME ": line " FNR " is not a row of four cells"); next }
   rows++
@@ -28,11 +17,7 @@ FILENAME == ARGV[1] {
 
 # A test in a report of a module; the following lines show whether it was skipped or failed.
 /^ *<testcase / {
-  split(FILENAME, path, "/")
-  module = path[2]
-  sub(/^provider-/, "", module)
-  if (path[2] != module) provider[module] = 1
-  ran[module] = 1
+  module = reporting_module()
   name = attribute("name"); class = attribute("classname")
   sub(/[[({].*/, "", name)
   sub(/^.*[.]/, "", class)
@@ -42,46 +27,64 @@ FILENAME == ARGV[1] {
   if (whole != "") { seen[whole] = 1; passed[whole]++ }
 }
 /^ *<(skipped|failure|error)[ >\/]/ && test != "" {
+  if (match($0, /(ENGINE|SOAK): the gate profile/)) left_to[test] = substr($0, RSTART, 4) == "SOAK" ? "full" : "tck"
   passed[test]--
   if (whole != "") passed[whole]--
   test = "" # a test that failed twice, in its body and after, counts once
 }
 
-# Is a provider's module, such as redis-single, one of the backends?
+# Is a provider's module, such as provider-redis-single, one of the backends?
 function concerns(list, module,    words, count, i) {
+  if (module !~ /^provider-/) return 0
   if (list == "all") return 1
   count = split(list, words, /, */)
-  for (i = 1; i <= count; i++) if (module == words[i] || index(module, words[i] "-") == 1) return 1
+  for (i = 1; i <= count; i++) if (index(module "-", "provider-" words[i] "-") == 1) return 1
   return 0
 }
 
-function require_test(row, module, name, may_be_skipped) {
-  if (!((module " " name) in seen)) wrong(row ": " name " was not executed in " module)
-  else if (!may_be_skipped && passed[module " " name] < 1) wrong(row ": " name " did not pass in " module)
+# Does this run include the provider's main TCK class, which is not tagged full? The cases hold for that configuration.
+function runs_main_tck(module,    key, field) {
+  for (key in planned) {
+    split(key, field, SUBSEP)
+    if (field[1] == module && field[2] ~ /TckIT$/ && !(key in tagged)) return 1
+  }
+  return 0
+}
+
+function require_test(row, module, name, may_be_skipped,    key) {
+  key = module " " name
+  if (name ~ /^[A-Z][0-9]+_/ ? !runs_main_tck(module) : !is_due(module, name)) return
+  if (key in left_to) {
+    if (left_to[key] == "full" || !("tck" in running)) return
+    key = (module = "tck") " " name
+  }
+  if (!(key in seen)) wrong(row ": " name " was not executed in " module)
+  else if (!may_be_skipped && passed[key] < 1) wrong(row ": " name " did not pass in " module)
 }
 
 END {
-  if (rows != 110) wrong(ARGV[1] " has " rows + 0 " cases and not 110")
+  if (rows != 110) wrong(ARGV[2] " has " rows + 0 " cases and not 110")
   for (row = 1; row <= rows; row++) {
     split("", tested)
     groups = split(tests[row], group, ";")
     for (g = 1; g <= groups; g++) {
       text = trimmed(group[g]); only = ""
       if (match(text, /^[a-z-]+:/)) { only = substr(text, 1, RLENGTH - 1); text = substr(text, RLENGTH + 1) }
+      if (("provider-" only) in running) only = "provider-" only
       names = split(text, name_of, ",")
       for (n = 1; n <= names; n++) {
         text = trimmed(name_of[n])
         may_be_skipped = text ~ /^\(`[^`]+`\)$/
         if (!may_be_skipped && text !~ /^`[^`]+`$/) { wrong(id[row] ": \"" text "\" is not a test in backquotes"); continue }
         gsub(/[`()]/, "", text)
-        if (only != "") { tested[only] = 1; if (only in ran) require_test(id[row], only, text, may_be_skipped) }
-        else for (module in provider) if (concerns(backends[row], module)) {
+        if (only != "") { tested[only] = 1; require_test(id[row], only, text, may_be_skipped) }
+        else for (module in running) if (concerns(backends[row], module)) {
           tested[module] = 1
           require_test(id[row], module, text, may_be_skipped)
         }
       }
     }
-    for (module in provider) if (concerns(backends[row], module) && !(module in tested)) wrong(id[row] ": has no test of " module)
+    for (module in running) if (concerns(backends[row], module) && !(module in tested)) wrong(id[row] ": has no test of " module)
   }
   exit red
 }

@@ -10,12 +10,6 @@
   <artifactId>holdfast-provider-redis-single</artifactId>
   <description>Locks with fencing tokens on one Redis server.</description>
 
-  <properties>
-    <!-- Two TCK runs in parallel, each with fewer parallel checks. -->
-    <tests.kits>2</tests.kits>
-    <tests.parallel>3</tests.parallel>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>dev.holdfast</groupId>

@@ -12,7 +12,7 @@
 
   <properties>
     <!-- Higher than in other modules, because most checks here only wait for a session to expire. -->
-    <tests.parallel>8</tests.parallel>
+    <tests.parallel>10</tests.parallel>
   </properties>
 
   <dependencies>

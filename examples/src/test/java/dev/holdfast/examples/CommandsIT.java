@@ -84,7 +84,9 @@ class CommandsIT {
                     if (argument.startsWith("-")) {
                         assertThat(Markdown.text(Markdown.ROOT.resolve("verify")))
                                 .contains(argument + ") ");
-                    } else {
+                    } else if (Markdown.text(Markdown.ROOT.resolve(".ci/parts"))
+                            .lines()
+                            .noneMatch(line -> line.startsWith(argument + " "))) {
                         assertThat(Markdown.ROOT.resolve("provider-" + argument))
                                 .isDirectory();
                     }

@@ -13,10 +13,12 @@ import javax.tools.JavaCompiler;
 import javax.tools.JavaFileObject;
 import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that every exported type and member of the published modules has Javadoc. The compiler validates it. */
+@Tag("full")
 class JavadocIT {
     @TempDir
     private Path folder;

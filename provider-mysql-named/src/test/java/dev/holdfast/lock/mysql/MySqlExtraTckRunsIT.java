@@ -6,8 +6,8 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass
 
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.launcher.LauncherSession;
 import org.junit.platform.launcher.TestExecutionListener;
@@ -19,13 +19,13 @@ import org.testcontainers.images.RemoteDockerImage;
 import org.testcontainers.utility.DockerImageName;
 
 /**
- * Runs the TCK on configurations that are optional or not always available. A TCK subclass cannot be skipped, so this
- * class launches them.
+ * Runs the TCK on a server whose image is not always available. A TCK subclass cannot be skipped, so this
+ * class launches it.
  */
+@Tag("full")
 class MySqlExtraTckRunsIT {
     /** Optional, because the image changes over time and may be missing. */
     @Test
-    @EnabledIfSystemProperty(named = "holdfast.profile", matches = "full")
     void newestServer() {
         try {
             new RemoteDockerImage(DockerImageName.parse(MySqlTckOnNewestServer.IMAGE)).get();
@@ -33,12 +33,6 @@ class MySqlExtraTckRunsIT {
             abort("Missing image " + MySqlTckOnNewestServer.IMAGE + ": " + e.getMessage());
         }
         run(MySqlTckOnNewestServer.class, 110);
-    }
-
-    @Test
-    @EnabledIfSystemProperty(named = "holdfast.profile", matches = "full")
-    void withoutTokens() {
-        run(MySqlTckWithoutTokens.class, 100);
     }
 
     private static void run(Class<?> tck, int minPassed) {

@@ -3,7 +3,11 @@ package dev.holdfast.lock.testing;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 
-/** Generators of namespaces and lock names for property tests. */
+/**
+ * Generators of namespaces and lock names for property tests.
+ *
+ * <p>Providers share only the generators: each property test asserts its backend's own key encoding.
+ */
 public final class AnyText {
     private AnyText() {}
 

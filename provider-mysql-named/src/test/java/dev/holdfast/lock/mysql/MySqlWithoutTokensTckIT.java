@@ -2,9 +2,11 @@ package dev.holdfast.lock.mysql;
 
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.LockProviderTck;
+import org.junit.jupiter.api.Tag;
 
-/** The TCK with {@code fencing=none}. Launched by {@link MySqlExtraTckRunsIT}, in the full profile. */
-class MySqlTckWithoutTokens extends LockProviderTck {
+/** Runs the TCK with {@code fencing=none}. */
+@Tag("full")
+class MySqlWithoutTokensTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {
         return new MySqlHarness("fencing-none", "none", TestServer.with());

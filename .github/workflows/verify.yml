@@ -1,0 +1,59 @@
+name: verify
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # Changes run the gate. The nightly and manual runs have one job for each part of the full run.
+  plan:
+    runs-on: ubuntu-24.04
+    outputs:
+      runs: ${{ steps.runs.outputs.runs }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: runs
+        run: |
+          case $GITHUB_EVENT_NAME in
+            push | pull_request) runs='["gate"]' ;;
+            *) runs=$(./verify --parts | jq -Rcn '[inputs]') ;;
+          esac
+          echo "runs=$runs" >>"$GITHUB_OUTPUT"
+
+  verify:
+    needs: plan
+    name: ${{ matrix.run }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        run: ${{ fromJSON(needs.plan.outputs.runs) }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the compatibility tests build the released commits
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+      - name: Build and test as root, which power loss and partitions need
+        env:
+          RUN: ${{ matrix.run }}
+        run: |
+          if [ "$RUN" != gate ]; then set -- --full "$RUN"; fi
+          sudo --preserve-env=JAVA_HOME .ci/run "$@"
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: reports-${{ matrix.run }}
+          path: |
+            **/target/*-reports
+            **/target/holdfast-tck
