@@ -1,5 +1,6 @@
 package dev.holdfast.lock;
 
+import dev.holdfast.lock.internal.config.Limits;
 import dev.holdfast.lock.internal.config.Spelling;
 import dev.holdfast.lock.internal.config.Uris;
 import java.net.InetSocketAddress;
@@ -32,9 +33,12 @@ import org.jspecify.annotations.Nullable;
  * <p>Schemes, option names, booleans and constants may have any letter case, and {@code operationTimeout} stands for
  * {@code operation-timeout}. Quotes and whitespace around the URI are ignored, unless they could be part of the path.
  *
+ * <p>A URI may have 65,536 characters and 256 options. The same limits apply to the parts given to a builder.
+ *
  * <p>Instances are immutable. Secrets never appear in {@link #toString()} or in messages.
  */
 public final class LockOptions {
+    private static final int MAX_SHOWN_LENGTH = 2000;
     private static final Pattern NAMESPACE_FORM = Pattern.compile("[A-Za-z0-9._-]{0,64}");
     /** Matches option names that suggest a secret. The option {@code tokens} selects a kind of fencing token. */
     private static final Pattern SECRET_NAME =
@@ -116,7 +120,7 @@ public final class LockOptions {
      * Parses a URI. A URI without a scheme ({@code //host:port}) has an empty {@link #scheme()}. The scheme of a
      * JDBC URL includes the prefix, as in {@code jdbc:mysql}.
      *
-     * @throws LockConfigurationException listing all syntax errors
+     * @throws LockConfigurationException listing all syntax errors, or the limit that the URI exceeds
      */
     public static LockOptions parse(String uri) {
         Builder builder = new Builder("");
@@ -253,11 +257,12 @@ public final class LockOptions {
 
     /**
      * Returns these options as a URI, with every secret replaced by {@code ***}. A user without a password counts as a
-     * secret, because it may be a password that lacks its colon. Credentials of single hosts are omitted.
+     * secret, because it may be a password that lacks its colon. Credentials of single hosts are omitted, and so is
+     * the middle of a URI with more than 2,000 characters.
      */
     @Override
     public String toString() {
-        return format(Set.of());
+        return Limits.shorten(format(Set.of()), MAX_SHOWN_LENGTH);
     }
 
     private String format(Set<String> alsoSecret) {
@@ -497,9 +502,32 @@ public final class LockOptions {
             return this;
         }
 
-        /** Builds the options. Values are checked when a client is opened with them. */
+        /**
+         * Builds the options. Values are checked when a client is opened with them.
+         *
+         * @throws LockConfigurationException if the options exceed the limits of a URI
+         */
         public LockOptions build() {
+            List<String> problems = Limits.exceeded(length(), values.size());
+            if (!problems.isEmpty()) {
+                throw new LockConfigurationException("The options are too large", problems);
+            }
             return new LockOptions(this);
+        }
+
+        /** Returns the number of characters in all parts, which is less than a URI with them would have. */
+        private long length() {
+            return Stream.of(
+                            Stream.of(scheme, Objects.toString(user, ""), Objects.toString(password, ""), path),
+                            hosts.stream().map(LockOptions::show),
+                            hostCredentials.stream()
+                                    .map(own -> own.user().orElse("")
+                                            + own.password().orElse("")),
+                            values.keySet().stream(),
+                            values.values().stream())
+                    .flatMap(parts -> parts)
+                    .mapToLong(String::length)
+                    .sum();
         }
     }
 }

@@ -167,8 +167,8 @@ class LockOptionsTest {
 
     @Test
     void aLongValueIsTruncatedInTheMessage() {
-        LockOptions.Reader in = LockOptions.parse("redis://h?namespace=" + "x".repeat(1_000_000))
-                .reader(List.of());
+        LockOptions.Reader in =
+                LockOptions.parse("redis://h?namespace=" + "x".repeat(60_000)).reader(List.of());
         assertThatThrownBy(in::finish)
                 .hasMessageContaining("expected at most 64 characters")
                 .satisfies(e -> assertThat(e.getMessage()).hasSizeLessThan(10_000));

@@ -23,8 +23,8 @@ public final class Uris {
     private static final Pattern CREDENTIAL_OPTION = Pattern.compile("(?i)([?&])(user|password)=[^&]*");
 
     private static final Pattern REPEATED_SCHEME = Pattern.compile("[^?]*,\\s*[A-Za-z]+://");
-    private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._-]+");
-    private static final Pattern IPV6 = Pattern.compile("[0-9A-Fa-f.]*:[0-9A-Fa-f:.]*(%[A-Za-z0-9._-]+)?");
+    private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._-]{1,255}");
+    private static final Pattern IPV6 = Pattern.compile("(?=.{1,255}$)[0-9A-Fa-f.]*:[0-9A-Fa-f:.]*(%[A-Za-z0-9._-]+)?");
 
     private Uris() {}
 
@@ -34,7 +34,10 @@ public final class Uris {
      * @param perHost receives the hosts as read with credentials before each, if the URI can be read that way too
      */
     public static List<String> parse(String text, LockOptions.Builder into, List<LockOptions.Builder> perHost) {
-        List<String> problems = new ArrayList<>();
+        List<String> problems = new ArrayList<>(Limits.exceeded(text.length(), 0));
+        if (!problems.isEmpty()) {
+            return problems;
+        }
         if (!isUnicode(text)) {
             return List.of("the URI has a lone surrogate, which cannot be written as UTF-8");
         }
