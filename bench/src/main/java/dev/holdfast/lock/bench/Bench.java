@@ -21,7 +21,6 @@ public final class Bench {
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
             --only   measures only these workloads: keys, keys_times_ten, pods, hot, single
-            If HOLDFAST_RELEASED_JAR is set, single is also compared with the released version.
             A complete run updates docs/benchmarks.md; any other run writes to bench/target/results.""";
 
     private static final int ROUNDS = 5;
@@ -104,16 +103,11 @@ public final class Bench {
             for (Map.Entry<String, Suite> server : existing.entrySet()) {
                 deployments.add(Deployment.existing(server.getValue(), server.getKey()));
             }
-            List<Target> targets = new ArrayList<>();
             for (Deployment deployment : deployments) {
                 log(deployment.stats().description());
                 measure(deployment);
                 if (measuresEverything()) {
                     HeldLocks.measure(deployment, results);
-                    targets.addAll(Target.of(deployment.suite(), results));
-                }
-                if (workloads.contains(Workload.SINGLE)) {
-                    ReleaseComparison.measure(deployment, ROUNDS, duration).ifPresent(targets::add);
                 }
             }
             if (measuresEverything() && !deployments.isEmpty()) {
@@ -122,11 +116,10 @@ public final class Bench {
             }
             if (failover) {
                 log("killing Redis primaries");
-                targets.addAll(FailoverRecovery.measure(results));
+                FailoverRecovery.measure(results);
             }
-            targets.addAll(EngineOverhead.targets(results));
             Report report = new Report(results, deployments, workloads);
-            System.out.println(report.write(directory, conditions(), targets));
+            System.out.println(report.write(directory, conditions()));
             log("results are in " + directory);
         } finally {
             for (Deployment deployment : deployments) {

@@ -103,13 +103,4 @@ public class EngineOverhead {
             }
         }
     }
-
-    static List<Target> targets(Results results) {
-        return PEERS.stream()
-                .flatMap(peer -> results
-                        .find(peer, null, Metric.NANOS)
-                        .map(nanos -> new Target(NAME, "ns per acquire and release: " + peer.name(), nanos, true, 1000))
-                        .stream())
-                .toList();
-    }
 }

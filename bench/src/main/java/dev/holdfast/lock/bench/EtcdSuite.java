@@ -83,11 +83,6 @@ final class EtcdSuite implements Suite {
     }
 
     @Override
-    public Map<Workload, Double> throughputTargets() {
-        return Map.of(Workload.KEYS, 1.3, Workload.PODS, 1.0, Workload.HOT, 1.2);
-    }
-
-    @Override
     public List<Node> nodes() {
         return List.of(Node.of(
                         "etcd",

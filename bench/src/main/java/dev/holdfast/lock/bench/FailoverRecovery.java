@@ -80,8 +80,8 @@ final class FailoverRecovery {
         return new Setup(name, servers, holdfast, redisson);
     }
 
-    /** Measures the topologies concurrently, because they mostly wait, and returns the targets. */
-    static List<Target> measure(Results results) throws Exception {
+    /** Measures the topologies concurrently, because they mostly wait. */
+    static void measure(Results results) throws Exception {
         List<CompletableFuture<Void>> threads = new ArrayList<>();
         for (Setup setup : SETUPS) {
             threads.add(Threads.start(false, () -> {
@@ -94,15 +94,6 @@ final class FailoverRecovery {
             }));
         }
         Threads.join(threads);
-        List<Target> targets = new ArrayList<>();
-        for (Setup setup : SETUPS) {
-            Series ours = results.get(setup.holdfast, null, Metric.FAILOVER);
-            Series theirs = results.get(setup.redisson, null, Metric.FAILOVER);
-            targets.add(new Target(setup.name, "seconds from a promotion to the next grant", ours, true, 1));
-            targets.add(
-                    new Target(setup.name, "that time relative to " + setup.redisson, ours.dividedBy(theirs), true, 1));
-        }
-        return targets;
     }
 
     private record Caller(Peer peer, Peer.Client client, String lock, AtomicLong grantedAt) {}

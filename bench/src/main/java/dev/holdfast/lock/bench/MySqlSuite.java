@@ -93,11 +93,6 @@ final class MySqlSuite implements Suite {
     }
 
     @Override
-    public Map<Workload, Double> throughputTargets() {
-        return Map.of(Workload.KEYS, 1.5, Workload.HOT, 0.75);
-    }
-
-    @Override
     public List<Node> nodes() {
         return List.of(Node.of("mysql", "mysql:8.4", 3306, MySqlSuite::greets, container -> {
                     container.withEnv("MYSQL_ROOT_PASSWORD", "bench");

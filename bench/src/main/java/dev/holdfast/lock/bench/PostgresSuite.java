@@ -61,11 +61,6 @@ final class PostgresSuite implements Suite {
     }
 
     @Override
-    public Map<Workload, Double> throughputTargets() {
-        return Map.of(Workload.KEYS, 2.0);
-    }
-
-    @Override
     public List<Node> nodes() {
         return List.of(Node.of(
                         "postgres",

@@ -7,7 +7,6 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
-import java.util.stream.Stream;
 import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
@@ -60,18 +59,6 @@ final class RedisSuite implements Suite {
         return workload.names == Workload.Names.SHARED
                 ? List.of(SPRING, HOLDFAST_FAIR, REDISSON_FAIR)
                 : List.of(SHEDLOCK);
-    }
-
-    @Override
-    public Map<Workload, Double> throughputTargets() {
-        return Map.of(Workload.KEYS, 5.0, Workload.PODS, 2.0, Workload.HOT, 2.0);
-    }
-
-    @Override
-    public List<Target> otherTargets(Results results) {
-        return Stream.of(Workload.PODS, Workload.HOT)
-                .map(workload -> Target.throughput(this, results, workload, HOLDFAST_FAIR, REDISSON_FAIR, 1.5))
-                .toList();
     }
 
     @Override

@@ -35,11 +35,6 @@ final class RedlockSuite implements Suite {
     }
 
     @Override
-    public Map<Workload, Double> throughputTargets() {
-        return Map.of(Workload.KEYS, 2.0);
-    }
-
-    @Override
     public List<Node> nodes() {
         return Stream.generate(RedisSuite::node).limit(NODES).toList();
     }

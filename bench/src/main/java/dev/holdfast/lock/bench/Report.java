@@ -41,12 +41,9 @@ final class Report {
     }
 
     /** Replaces the generated part of {@code benchmarks.md} in the directory, and returns the new text. */
-    String write(Path directory, String conditions, List<Target> targets) throws Exception {
+    String write(Path directory, String conditions) throws Exception {
         out.append(conditions).append("\n\nExclusion violations: ").append(results.violations());
         out.append("\n\n![").append(CHART_TITLE).append("](").append(CHART).append(")\n");
-        if (!targets.isEmpty()) {
-            out.append("\n## Targets\n\n").append(targetTable(targets));
-        }
         for (Deployment deployment : deployments) {
             workloadTable(deployment);
         }
@@ -68,17 +65,10 @@ final class Report {
         return page.substring(0, begin + BEGIN.length()) + "\n" + generated + "\n" + page.substring(end);
     }
 
-    static String targetTable(List<Target> targets) {
-        StringBuilder table = new StringBuilder(header(List.of("Backend", "Quantity", "Target", "Measured", "Result")));
-        for (Target target : targets) {
-            table.append(row(List.of(
-                    target.backend(),
-                    target.text(),
-                    (target.isUpperBound() ? "≤ " : "≥ ") + Series.format(target.bound()),
-                    target.measured().toString(),
-                    target.isMet() ? "met" : "**missed**")));
-        }
-        return table.toString();
+    /** Returns Holdfast's throughput divided by the baseline's. */
+    private Series ratio(Suite suite, Workload workload) {
+        return results.get(suite.holdfast(), workload, Metric.THROUGHPUT)
+                .dividedBy(results.get(suite.baseline(), workload, Metric.THROUGHPUT));
     }
 
     private String chart() {
@@ -89,8 +79,7 @@ final class Report {
                     suite.name() + " against " + suite.baseline().name(),
                     MAIN_WORKLOADS.stream()
                             .filter(workloads::contains)
-                            .map(workload -> new BarChart.Bar(
-                                    workload.title, Target.ratio(suite, results, workload, Metric.THROUGHPUT)))
+                            .map(workload -> new BarChart.Bar(workload.title, ratio(suite, workload)))
                             .toList()));
         }
         return BarChart.svg(CHART_TITLE, groups);

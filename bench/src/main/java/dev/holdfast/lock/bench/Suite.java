@@ -3,11 +3,10 @@ package dev.holdfast.lock.bench;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The benchmark of one backend: its servers, the libraries to compare and the targets. */
+/** The benchmark of one backend: its servers and the libraries to compare. */
 interface Suite {
     /** Returns the URI scheme, which also selects the suite on the command line. */
     String name();
@@ -31,14 +30,6 @@ interface Suite {
 
     /** Returns further libraries or configurations to measure on a workload. */
     default List<Peer> others(Workload workload) {
-        return List.of();
-    }
-
-    /** Returns the targets for the ratio of Holdfast's throughput to the baseline's. */
-    Map<Workload, Double> throughputTargets();
-
-    /** Returns targets that compare peers other than {@link #holdfast} and {@link #baseline}. */
-    default List<Target> otherTargets(Results results) {
         return List.of();
     }
 

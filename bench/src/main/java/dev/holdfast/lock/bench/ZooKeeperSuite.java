@@ -52,11 +52,6 @@ final class ZooKeeperSuite implements Suite {
     }
 
     @Override
-    public Map<Workload, Double> throughputTargets() {
-        return Map.of(Workload.KEYS, 1.5, Workload.PODS, 1.2, Workload.HOT, 1.3);
-    }
-
-    @Override
     public List<Node> nodes() {
         return List.of(
                 Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper version"), container -> {

@@ -46,11 +46,6 @@ class BenchTest {
         }
 
         @Override
-        public Map<Workload, Double> throughputTargets() {
-            return Map.of();
-        }
-
-        @Override
         public String description() {
             return "memory";
         }

@@ -9,7 +9,7 @@ import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
 import org.w3c.dom.Element;
 
-/** Tests medians, ratios, the target table and the chart. */
+/** Tests medians, ratios, the page and the chart. */
 class ReportTest {
     @Test
     void seriesShowsMedianAndRange() {
@@ -22,17 +22,6 @@ class ReportTest {
     @Test
     void ratiosAreComputedWithinRounds() {
         assertThat(Series.of(100, 10, 200).dividedBy(Series.of(50, 5, 20))).isEqualTo(Series.of(2, 2, 10));
-    }
-
-    @Test
-    void targetTableMarksMissesAndImpossibleValues() {
-        assertThat(Report.targetTable(List.of(
-                        new Target("redis", "heap", Series.of(2), true, 2),
-                        new Target("redis", "ratio", Series.of(3, 1, 2), false, 2.1),
-                        new Target("redis", "threads", Series.of(-10), true, 64))))
-                .contains("| redis | heap | ≤ 2.00 | 2.00 | met |\n")
-                .contains("| redis | ratio | ≥ 2.10 | 2.00 [1.00–3.00] | **missed** |\n")
-                .contains("| redis | threads | ≤ 64.0 | -10.0 | **missed** |\n");
     }
 
     @Test
