@@ -8,7 +8,7 @@
   </parent>
 
   <artifactId>holdfast-compatibility</artifactId>
-  <description>Tests against the released API and the released CLI; not published.</description>
+  <description>Tests against the API, stored layouts and CLI of each release; not published.</description>
 
   <properties>
     <cyclonedx.skip>true</cyclonedx.skip>
@@ -39,6 +39,11 @@
     </dependency>
     <dependency>
       <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-provider-postgresql</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-provider-redis-single</artifactId>
       <scope>test</scope>
     </dependency>
@@ -50,6 +55,21 @@
     <dependency>
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-provider-zookeeper</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-shedlock</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-spring-boot-starter</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-spring-integration</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -75,6 +95,12 @@
     <dependency>
       <groupId>org.redisson</groupId>
       <artifactId>redisson</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-health</artifactId>
+      <version>${spring-boot.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -65,7 +65,8 @@ final class ApiComparison {
             if (before.members.contains(member)) {
                 continue;
             }
-            if (member.contains(" abstract ") && !after.is("sealed")) {
+            // A listing does not show whether a new element of an annotation has a default.
+            if (member.contains(" abstract ") && !after.is("sealed") && !after.is("@interface")) {
                 problems.add("new abstract method: " + member);
             } else if (after.is("enum") && !member.contains("(")) {
                 problems.add("new enum constant: " + member);

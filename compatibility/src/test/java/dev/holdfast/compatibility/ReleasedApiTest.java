@@ -2,53 +2,119 @@ package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.Option;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.arch.ApiListing;
+import dev.holdfast.spring.DistributedLock;
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Compares the compiled modules with the frozen listings in {@code released/}, which must never be regenerated. */
+/**
+ * Compares the compiled modules with the frozen listings in {@code released/COMMIT}, which must never be regenerated.
+ * A tool that compares jars, such as japicmp, would need the released jars and so fail in a source archive.
+ *
+ * <p>{@code redis-client} has no listing, because its packages are internal to the two Redis providers.
+ */
 class ReleasedApiTest {
     private static final Path RELEASED = Path.of("released");
 
+    /** Also fails if a released enum gains a constant, which would break an exhaustive switch. */
     @ParameterizedTest
     @CsvSource({
         "lock-api, dev.holdfast.lock.LockClient",
         "tck, dev.holdfast.lock.tck.LockProviderTck",
         "micrometer, dev.holdfast.lock.micrometer.LockMetrics",
+        "jdbc, dev.holdfast.lock.jdbc.JdbcTokenGuard",
         "provider-etcd, dev.holdfast.lock.etcd.EtcdLockProvider",
         "provider-mysql-named, dev.holdfast.lock.mysql.MySqlLockProvider",
+        "provider-postgresql, dev.holdfast.lock.postgresql.PostgresLockProvider",
         "provider-redis-single, dev.holdfast.lock.redis.RedisLockProvider",
         "provider-redlock, dev.holdfast.lock.redlock.RedlockLockProvider",
-        "provider-zookeeper, dev.holdfast.lock.zookeeper.ZooKeeperLockProvider"
+        "provider-zookeeper, dev.holdfast.lock.zookeeper.ZooKeeperLockProvider",
+        "shedlock, dev.holdfast.shedlock.HoldfastLockProvider",
+        "spring-boot-starter, dev.holdfast.spring.DistributedLock",
+        "spring-integration, dev.holdfast.spring.integration.HoldfastLockRegistry"
     })
     void releasedSignaturesRemain(String module, Class<?> anchor) throws IOException {
-        String released = Files.readString(RELEASED.resolve(module + ".txt"));
-        assertThat(released).contains(anchor.getName());
-        assertThat(ApiComparison.incompatibilities(released, ApiListing.of(anchor)))
-                .isEmpty();
+        String current = ApiListing.of(anchor);
+        for (Path listing : inEachRelease(module + ".txt")) {
+            String released = Files.readString(listing);
+            assertThat(released).contains(anchor.getName());
+            assertThat(ApiComparison.incompatibilities(released, current))
+                    .as(listing.toString())
+                    .isEmpty();
+        }
+    }
+
+    @Test
+    void theAnnotationNeedsOnlyAName() {
+        assertThat(DistributedLock.class.getDeclaredMethods())
+                .filteredOn(element -> element.getDefaultValue() == null)
+                .extracting(Method::getName)
+                .containsExactly("name");
     }
 
     static List<String> releasedOptions() throws IOException {
-        return Files.readAllLines(RELEASED.resolve("options.txt"));
+        return linesOfEachRelease("options.txt");
     }
 
     @ParameterizedTest
     @MethodSource("releasedOptions")
     void releasedOptionsAndSpiLevelRemain(String schemeAndOptions) {
         List<String> words = List.of(schemeAndOptions.split(" ", -1));
-        LockProvider provider = LockProviders.all().stream()
-                .filter(candidate -> candidate.scheme().equals(words.get(0)))
+        LockProvider provider = provider(words.get(0));
+        assertThat(Stream.concat(LockOptions.COMMON.stream(), provider.options().stream())
+                        .map(Option::name))
+                .containsAll(words.subList(1, words.size()));
+        assertThat(provider.spiLevel()).isEqualTo(1);
+    }
+
+    static List<String> releasedAliases() throws IOException {
+        return linesOfEachRelease("aliases.txt");
+    }
+
+    @ParameterizedTest
+    @MethodSource("releasedAliases")
+    void releasedSchemesRemain(String schemeAndAliases) {
+        List<String> words = List.of(schemeAndAliases.split(" ", -1));
+        assertThat(provider(words.get(0)).aliases()).containsAll(words.subList(1, words.size()));
+    }
+
+    private static LockProvider provider(String scheme) {
+        return LockProviders.all().stream()
+                .filter(candidate -> candidate.scheme().equals(scheme))
                 .findFirst()
                 .orElseThrow();
-        assertThat(provider.options()).extracting(Option::name).containsAll(words.subList(1, words.size()));
-        assertThat(provider.spiLevel()).isEqualTo(1);
+    }
+
+    /** Returns the file of every release that has it. */
+    private static List<Path> inEachRelease(String name) throws IOException {
+        try (Stream<Path> releases = Files.list(RELEASED)) {
+            List<Path> files = releases.map(release -> release.resolve(name))
+                    .filter(Files::exists)
+                    .sorted()
+                    .toList();
+            assertThat(files).as(name).isNotEmpty();
+            return files;
+        }
+    }
+
+    static List<String> linesOfEachRelease(String name) throws IOException {
+        List<String> lines = new ArrayList<>();
+        for (Path file : inEachRelease(name)) {
+            lines.addAll(Files.readAllLines(file));
+        }
+        return lines;
     }
 }

@@ -7,6 +7,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.testing.Wait;
+import java.io.File;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -19,12 +20,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 
-/** The released CLI and the current one exclude and wake each other on every released backend, with rising tokens. */
+/** The CLI of each release and the current one exclude and wake each other on every backend, with rising tokens. */
 @Tag("full")
 class RollingUpgradeIT {
+    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce");
     private static final String LOCK = "orders/42 %a";
     private static final int BUSY = 121;
     private static final int LEASE_SECONDS = 20;
@@ -46,43 +48,71 @@ class RollingUpgradeIT {
         processes.forEach(Process::destroy);
     }
 
+    /** The last column is the first release that has the backend. */
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql"})
-    void oldAndNewClientsTakeTurns(String scheme) throws Exception {
-        String jar = System.getenv("HOLDFAST_RELEASED_JAR");
-        assumeTrue(jar != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release builds that jar");
-        List<String> released = List.of("-jar", jar);
-        try (Servers servers = Servers.start(scheme)) {
-            Path held = directory.resolve("first");
-            Process holder = run(released, servers, "60s", held);
-            assertThat(isGranted(held, Duration.ofMinutes(1))).as("first grant").isTrue();
-            List<String> tokens = new ArrayList<>(List.of(Files.readString(held).strip()));
+    @CsvSource({
+        "redis, '', 584b18c",
+        "redis, ?fair=true, d6de9ce",
+        "redis, ?layout=redisson, 584b18c",
+        "redis-sentinel, '', d6de9ce",
+        "redis-cluster, '', d6de9ce",
+        "redis-cluster, ?fair=true, d6de9ce",
+        "redlock, '', 584b18c",
+        "zookeeper, '', 584b18c",
+        "etcd, '', 584b18c",
+        "mysql, '', 584b18c",
+        "postgresql, '', d6de9ce"
+    })
+    void oldAndNewClientsTakeTurns(String scheme, String options, String since) throws Exception {
+        String paths = System.getenv("HOLDFAST_RELEASED_JAR");
+        assumeTrue(paths != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
+        List<String> jars = List.of(paths.split(File.pathSeparator, -1));
+        assertThat(jars)
+                .as("HOLDFAST_RELEASED_JAR, with the jars of " + RELEASES)
+                .hasSameSizeAs(RELEASES);
 
-            for (List<String> version : List.of(CURRENT, released, CURRENT, released)) {
-                Path next = directory.resolve("turn-" + tokens.size());
-                assertThat(exitCode(run(version, servers, "0ms", next))).isEqualTo(BUSY);
-                Process waiter = run(version, servers, "60s", next);
-                awaitWaiter(servers, scheme);
-                assertThat(next).as("a second holder").doesNotExist();
-
-                Files.delete(held);
-                assertThat(exitCode(holder)).isZero();
-                // A renewed lease has at least two thirds left, so a grant in this time follows from the release.
-                assertThat(isGranted(next, Duration.ofSeconds(LEASE_SECONDS / 3)))
-                        .as("the release wakes the waiter")
-                        .isTrue();
-                tokens.add(Files.readString(next).strip());
-                holder = waiter;
-                held = next;
-            }
-            Files.delete(held);
-            assertThat(exitCode(holder)).isZero();
+        // Each release hands the lock to the current version and gets it back.
+        List<List<String>> turns = new ArrayList<>();
+        for (String jar : jars.subList(RELEASES.indexOf(since), jars.size())) {
+            turns.addAll(List.of(List.of("-jar", jar), CURRENT, List.of("-jar", jar), CURRENT));
+        }
+        try (Servers servers = Servers.start(scheme).with(options)) {
+            List<String> tokens = takeTurns(servers, turns);
             if (!scheme.equals("redlock")) {
                 assertThat(tokens.stream().map(Long::valueOf).toList())
                         .isSorted()
                         .doesNotHaveDuplicates();
             }
         }
+    }
+
+    /** Passes the lock from each version to the next, and returns their tokens. */
+    private List<String> takeTurns(Servers servers, List<List<String>> versions) throws Exception {
+        Path held = directory.resolve("first");
+        Process holder = run(versions.get(0), servers, "60s", held);
+        assertThat(isGranted(held, Duration.ofMinutes(1))).as("first grant").isTrue();
+        List<String> tokens = new ArrayList<>(List.of(Files.readString(held).strip()));
+
+        for (List<String> version : versions.subList(1, versions.size())) {
+            Path next = directory.resolve("turn-" + tokens.size());
+            assertThat(exitCode(run(version, servers, "0ms", next))).isEqualTo(BUSY);
+            Process waiter = run(version, servers, "60s", next);
+            awaitWaiter(servers);
+            assertThat(next).as("a second holder").doesNotExist();
+
+            Files.delete(held);
+            assertThat(exitCode(holder)).isZero();
+            // A renewed lease has at least two thirds left, so a grant in this time follows from the release.
+            assertThat(isGranted(next, Duration.ofSeconds(LEASE_SECONDS / 3)))
+                    .as("the release wakes the waiter")
+                    .isTrue();
+            tokens.add(Files.readString(next).strip());
+            holder = waiter;
+            held = next;
+        }
+        Files.delete(held);
+        assertThat(exitCode(holder)).isZero();
+        return tokens;
     }
 
     private Process run(List<String> version, Servers servers, String wait, Path tokenFile) throws IOException {
@@ -99,9 +129,9 @@ class RollingUpgradeIT {
         return process;
     }
 
-    private static void awaitWaiter(Servers servers, String scheme) throws Exception {
-        if (scheme.equals("redlock")) {
-            // Redlock keeps no queue; a waiter shows as a subscriber to the lock's channel.
+    private static void awaitWaiter(Servers servers) throws Exception {
+        if (servers.uri().startsWith("redlock") || servers.uri().endsWith("redisson")) {
+            // A waiter of 584b18c joins no queue here, and shows only as a subscriber to the lock's channel.
             InetSocketAddress node = servers.nodes().get(0).address();
             try (Jedis redis = new Jedis(node.getHostString(), node.getPort())) {
                 Wait.until(

@@ -3,6 +3,10 @@ package dev.holdfast.compatibility;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.testing.redis.RedisCluster;
+import dev.holdfast.lock.testing.redis.RedisDeployment;
+import dev.holdfast.lock.testing.redis.RedisSentinels;
+import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -13,8 +17,12 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** Running containers of one backend, with the URI that reaches them. */
-record Servers(List<Node> nodes, String uri) implements AutoCloseable {
-    static Servers start(String scheme) {
+record Servers(List<Node> nodes, String uri, Closeable containers) implements AutoCloseable {
+    static Servers start(String scheme) throws Exception {
+        if (scheme.startsWith("redis-")) {
+            RedisDeployment redis = scheme.equals("redis-cluster") ? RedisCluster.start() : RedisSentinels.start();
+            return new Servers(List.of(), redis.uri(), redis::close);
+        }
         List<Node> nodes = switch (scheme) {
             case "redis" -> List.of(redis());
             case "redlock" -> List.of(redis(), redis(), redis());
@@ -34,7 +42,13 @@ record Servers(List<Node> nodes, String uri) implements AutoCloseable {
                     case "mysql" -> "mysql://root:test@" + hosts + "/locks";
                     case "postgresql" -> "postgresql://postgres:test@" + hosts + "/postgres";
                     default -> scheme + "://" + hosts;
-                });
+                },
+                () -> nodes.forEach(Node::close));
+    }
+
+    /** Returns the same servers with a suffix on the URI. */
+    Servers with(String options) {
+        return new Servers(nodes, uri + options, containers);
     }
 
     private static Node redis() {
@@ -89,7 +103,7 @@ record Servers(List<Node> nodes, String uri) implements AutoCloseable {
     }
 
     @Override
-    public void close() {
-        nodes.forEach(Node::close);
+    public void close() throws IOException {
+        containers.close();
     }
 }

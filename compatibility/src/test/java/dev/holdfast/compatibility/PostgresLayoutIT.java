@@ -1,0 +1,141 @@
+package dev.holdfast.compatibility;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.Wait;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.postgresql.PGConnection;
+import org.postgresql.PGNotification;
+
+/** Pins the table, sequence, function, rows and notifications of d6de9ce. The tests' SQL stands for its clients. */
+@Timeout(120)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Execution(ExecutionMode.SAME_THREAD)
+class PostgresLayoutIT {
+    private static final Path RELEASED_SCHEMA = Path.of("released", "d6de9ce", "postgresql-schema.sql");
+    private static final LockRequest LOCK = LockRequest.of("café").waitUpTo(Duration.ofMinutes(1));
+
+    private static final String CATALOG = """
+            SELECT concat_ws(' ', table_name, column_name, udt_name, is_nullable, column_default)
+                FROM information_schema.columns WHERE table_schema = current_schema
+            UNION ALL SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'holdfast_locks'::regclass
+            UNION ALL SELECT concat_ws(' ', sequencename, data_type, increment_by, cache_size, cycle)
+                FROM pg_sequences WHERE schemaname = current_schema
+            UNION ALL SELECT concat_ws(' ', proname, pg_get_function_arguments(oid), pg_get_function_result(oid))
+                FROM pg_proc WHERE pronamespace = current_schema::regnamespace
+            """;
+
+    @AutoClose
+    private final Servers server;
+
+    PostgresLayoutIT() throws Exception {
+        server = Servers.start("postgresql");
+    }
+
+    /** Creates a schema, with the released objects if the name begins with "released", and connects to it. */
+    private Connection createSchema(String schema) throws Exception {
+        String url =
+                "jdbc:postgresql://" + LockOptions.show(server.nodes().get(0).address()) + "/postgres";
+        Connection sql = DriverManager.getConnection(url, "postgres", "test");
+        query(sql, "CREATE SCHEMA " + schema + "; SET search_path = " + schema);
+        if (schema.startsWith("released")) {
+            query(sql, Files.readString(RELEASED_SCHEMA));
+        }
+        return sql;
+    }
+
+    private LockClient open(String schema) {
+        return LockProviders.open(
+                server.uri() + "?schema=" + schema + "&create-table=" + !schema.startsWith("released"));
+    }
+
+    private static List<String> query(Connection sql, String text) throws SQLException {
+        List<String> values = new ArrayList<>();
+        try (Statement statement = sql.createStatement()) {
+            if (statement.execute(text)) {
+                ResultSet rows = statement.getResultSet();
+                while (rows.next()) {
+                    values.add(rows.getString(1));
+                }
+            }
+        }
+        return values;
+    }
+
+    private static long apply(Connection sql, String operation, String argument) throws SQLException {
+        String call = "SELECT holdfast_apply_v1('%s', 'holdfast', '\\x636166c3a9', 'old.1', 60000, %s)";
+        return Long.parseLong(query(sql, call.formatted(operation, argument)).get(0));
+    }
+
+    @Test
+    void aClientCreatesTheReleasedObjects() throws Exception {
+        try (Connection released = createSchema("released_objects");
+                Connection created = createSchema("created_objects")) {
+            open("created_objects").close();
+            assertThat(query(created, CATALOG)).containsAll(query(released, CATALOG));
+            assertThat(query(released, CATALOG)).hasSize(10).contains("holdfast_tokens bigint 1 1 f");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"released", "created"})
+    void bothVersionsShareRowsTokensAndNotifications(String schema) throws Exception {
+        try (Connection sql = createSchema(schema);
+                LockClient client = open(schema)) {
+            long first = apply(sql, "acquire", "NULL");
+            assertThat(apply(sql, "renew", "'" + first + "'")).isEqualTo(first);
+            assertThat(client.inspect("café")
+                            .orElseThrow()
+                            .holder()
+                            .orElseThrow()
+                            .id())
+                    .isEqualTo("old.1");
+
+            CompletableFuture<Lease> waiter = Background.start(() -> client.acquire(LOCK));
+            String waiters = "SELECT unnest(waiters) FROM holdfast_locks";
+            Wait.until("the client is queued", () -> !query(sql, waiters).isEmpty());
+            assertThat(query(sql, waiters)).singleElement().asString().matches("[^:]+:\\d+");
+            assertThat(apply(sql, "release", "NULL")).isEqualTo(first);
+
+            try (Lease lease = waiter.get()) {
+                assertThat(lease.token()).isGreaterThan(first);
+                query(sql, "LISTEN old");
+                assertThat(apply(sql, "acquire", "'old:7'")).isNegative();
+                assertThat(query(
+                                sql,
+                                "SELECT concat_ws(' ', namespace, name, owner, token, expires_at > now(), waiters,"
+                                        + " overtaken) FROM holdfast_locks"))
+                        .containsExactly("holdfast \\x636166c3a9 " + lease.id() + " " + lease.token() + " t {old:7} 0");
+            }
+            assertThat(sql.unwrap(PGConnection.class).getNotifications(60_000))
+                    .extracting(PGNotification::getParameter)
+                    .startsWith("old:7");
+            assertThat(apply(sql, "acquire", "'old:7'"))
+                    .isGreaterThan(waiter.get().token());
+        }
+    }
+}
