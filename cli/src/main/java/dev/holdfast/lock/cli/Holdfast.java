@@ -9,13 +9,17 @@ import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 import java.util.Properties;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IVersionProvider;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.ScopeType;
 
@@ -42,7 +46,7 @@ public final class Holdfast {
 
     /** Runs the command and exits the JVM. */
     public static void main(String[] args) {
-        System.exit(commandLine(writer(System.out), writer(System.err)).execute(args));
+        System.exit(commandLine(writer(System.out), writer(System.err)).execute(NativeText.arguments(args)));
     }
 
     /** Returns the command, writing to the given streams. */
@@ -65,7 +69,7 @@ public final class Holdfast {
                 .setExecutionStrategy(top::execute)
                 .setExecutionExceptionHandler((e, command, parsed) -> top.reportFailure(e, err))
                 .setParameterExceptionHandler((e, args) -> {
-                    err.println("holdfast: " + Redaction.of(String.valueOf(e.getMessage())));
+                    err.println("holdfast: " + Text.shorten(Redaction.of(String.valueOf(e.getMessage()))));
                     err.println("Try '" + e.getCommandLine().getCommandSpec().qualifiedName() + " --help'.");
                     err.flush();
                     return CommandLine.ExitCode.USAGE;
@@ -74,7 +78,25 @@ public final class Holdfast {
 
     private int execute(ParseResult parsed) {
         LIBRARY_LOGGER.setLevel(stacktrace ? null : Level.OFF);
+        for (ParseResult command = parsed; command != null; command = command.subcommand()) {
+            command.commandSpec().args().forEach(Holdfast::checkEncoding);
+        }
         return new CommandLine.RunLast().execute(parsed);
+    }
+
+    /** Refuses a value that could select another lock than its bytes do. Only a program's arguments need not be text. */
+    private static void checkEncoding(ArgSpec argument) {
+        String value = Objects.toString(argument.getValue(), "");
+        try {
+            if (argument.paramLabel().equals(RunCommand.PROGRAM)) {
+                NativeText.requireBytes("the program or one of its arguments", value);
+            } else {
+                NativeText.requireText(
+                        argument instanceof OptionSpec option ? option.longestName() : argument.paramLabel(), value);
+            }
+        } catch (IllegalArgumentException e) {
+            throw new ParameterException(argument.command().commandLine(), String.valueOf(e.getMessage()));
+        }
     }
 
     private int reportFailure(Exception e, PrintWriter err) {
@@ -84,10 +106,10 @@ public final class Holdfast {
             err.println("holdfast: interrupted");
         } else if (e instanceof IllegalArgumentException) {
             // An invalid lock name, duration or token.
-            err.println("holdfast: " + Redaction.of(String.valueOf(e.getMessage())));
+            err.println("holdfast: " + Text.shorten(Redaction.of(String.valueOf(e.getMessage()))));
             return CommandLine.ExitCode.USAGE;
         } else {
-            err.println("holdfast: unexpected " + Redaction.of(e.toString())
+            err.println("holdfast: unexpected " + Text.shorten(Redaction.of(e.toString()))
                     + (stacktrace ? "" : " (--stacktrace shows where)"));
         }
         if (stacktrace) {

@@ -7,7 +7,8 @@ import java.time.Duration;
  * Computes when a program must get SIGTERM and SIGKILL so that it is dead before its lease can expire.
  *
  * <p>A healthy lease never falls below two thirds of its validity. The grace period and the safety margin together take
- * at most half, so a program is stopped only after renewals have failed. Instants are {@link System#nanoTime()} values.
+ * at most half, so a program is stopped only after renewals have failed. A grace period that does not fit is shortened,
+ * not refused, so that every combination of options works. Instants are {@link System#nanoTime()} values.
  */
 final class KillSchedule {
     private static final long MAX_MARGIN = Duration.ofSeconds(1).toNanos();

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.cli;
 
-import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -11,6 +10,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -18,23 +18,46 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A child process and its descendants, which can be signalled together. The child inherits the standard streams.
+ * A child process and its descendants, which can be signalled together. The child inherits the standard streams. A
+ * {@link Watcher} kills the processes if this JVM dies first.
  *
- * <p>If {@code setsid} is installed, the child leads its own process group, so signals also reach descendants whose
- * parents have exited. A process that has left both the group and the tree is not reached. Not thread-safe.
+ * <p>If {@code setsid} is installed, the child leads its own session and process group, so signals also reach
+ * descendants whose parents have exited. A process that has left both the session and the tree is not reached. Not
+ * thread-safe.
  */
 final class ProcessTree {
     private static final Path PROC = Path.of("/proc");
 
+    /** Exits with 127 or 126 unless $1 is a program. The shell searches, because Java cannot name every file. */
+    private static final String FIND_PROGRAM = """
+            case $1 in */*)
+              [ -e "$1" ] || exit 127
+              [ -f "$1" ] && [ -x "$1" ] && exit
+              exit 126
+            esac
+            set -f; IFS=:
+            for directory in $PATH; do
+              [ -f "${directory:-.}/$1" ] && [ -x "${directory:-.}/$1" ] && exit
+            done
+            exit 127
+            """;
+
     private final Process process;
     private final boolean leadsGroup;
+
+    /** Null on a system without a POSIX shell. */
+    private final @Nullable Watcher watcher;
 
     /** Every descendant seen so far, because a process leaves the tree when its parent exits. */
     private final Set<ProcessHandle> members = new LinkedHashSet<>();
 
-    private ProcessTree(Process process, boolean leadsGroup) {
+    /** The IDs in a stat file of proc(5). */
+    private record Stat(long pid, long group, long session) {}
+
+    private ProcessTree(Process process, boolean leadsGroup, @Nullable Watcher watcher) {
         this.process = process;
         this.leadsGroup = leadsGroup;
+        this.watcher = watcher;
         members.add(process.toHandle());
     }
 
@@ -46,39 +69,51 @@ final class ProcessTree {
      * @throws IOException if the program does not exist or cannot be started
      */
     static ProcessTree start(List<String> command, Map<String, String> environment, Set<String> unset)
-            throws IOException {
-        Path setsid = findOnPath("setsid");
-        List<String> fullCommand = new ArrayList<>();
-        if (setsid != null) {
-            // If setsid failed to start the program, its exit code would look like the program's.
-            requireExecutable(command.get(0));
-            fullCommand.add(setsid.toString());
-        }
-        fullCommand.addAll(command);
-        ProcessBuilder builder = new ProcessBuilder(fullCommand).inheritIO();
+            throws IOException, InterruptedException {
+        ProcessBuilder builder = new ProcessBuilder(command).inheritIO();
         builder.environment().keySet().removeAll(unset);
-        builder.environment().putAll(environment);
-        return new ProcessTree(builder.start(), setsid != null);
+        if (!Shell.exists()) {
+            builder.environment().putAll(environment);
+            return new ProcessTree(builder.start(), false, null);
+        }
+        // If the shell failed to start the program, its exit code would look like the program's.
+        requireExecutable(command.get(0));
+        List<String> newSession = Shell.newSession();
+        Watcher watcher = Watcher.start(Watcher.hasProc());
+        Process process = null;
+        try {
+            List<String> launcher = new ArrayList<>(newSession);
+            launcher.addAll(Shell.command(watcher.gate() + execScript(command, environment)));
+            process = builder.command(launcher).start();
+            watcher.watch(process.pid());
+            return new ProcessTree(process, !newSession.isEmpty(), watcher);
+        } catch (IOException e) {
+            if (process != null) {
+                process.destroyForcibly();
+            }
+            watcher.trigger();
+            throw e;
+        }
     }
 
-    private static void requireExecutable(String program) throws IOException {
-        Path file = program.contains(File.separator) ? Path.of(program) : findOnPath(program);
-        if (file == null || !Files.exists(file)) {
-            throw new NoSuchFileException(program);
-        }
-        if (Files.isDirectory(file) || !Files.isExecutable(file)) {
+    /** Returns a script that replaces the shell by the program, which therefore is this JVM's child. */
+    private static String execScript(List<String> command, Map<String, String> environment) {
+        StringBuilder script = new StringBuilder(Shell.restoreEnvironment());
+        environment.forEach((name, value) -> script.append("export " + name + "=" + Shell.quote(value) + "\n"));
+        return script + command.stream().map(Shell::quote).collect(Collectors.joining(" ", "exec ", ""));
+    }
+
+    private static void requireExecutable(String program) throws IOException, InterruptedException {
+        int code = new ProcessBuilder(Shell.command("set -- " + Shell.quote(program) + "\n" + FIND_PROGRAM))
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start()
+                .waitFor();
+        if (code == RunCommand.NOT_EXECUTABLE) {
             throw new AccessDeniedException(program);
         }
-    }
-
-    private static @Nullable Path findOnPath(String program) {
-        String path = System.getenv("PATH");
-        return Stream.of((path == null ? "" : path).split(File.pathSeparator, -1))
-                .filter(directory -> !directory.isEmpty())
-                .map(directory -> Path.of(directory, program))
-                .filter(file -> Files.isExecutable(file) && !Files.isDirectory(file))
-                .findFirst()
-                .orElse(null);
+        if (code == RunCommand.NOT_FOUND) {
+            throw new NoSuchFileException(program);
+        }
     }
 
     /** Waits up to this many nanoseconds for the child itself to exit, and returns whether it has. */
@@ -93,10 +128,10 @@ final class ProcessTree {
 
     /** Sends SIGTERM to every process, once each: many programs skip their cleanup at a second SIGTERM. */
     void terminate() throws InterruptedException {
-        process.descendants().forEach(members::add);
+        findMembers();
         boolean groupSignalled = leadsGroup && signalGroup("TERM");
         for (ProcessHandle member : members) {
-            if (!groupSignalled || !processGroup(PROC.resolve(pid(member))).equals(pid(process.toHandle()))) {
+            if (!groupSignalled || !isInGroup(member)) {
                 member.destroy();
             }
         }
@@ -104,7 +139,7 @@ final class ProcessTree {
 
     /** Sends SIGKILL to every process. */
     void kill() throws InterruptedException {
-        process.descendants().forEach(members::add);
+        findMembers();
         // Direct signals first, because signalling the group has to start a shell.
         members.forEach(ProcessHandle::destroyForcibly);
         if (leadsGroup) {
@@ -112,53 +147,85 @@ final class ProcessTree {
         }
     }
 
-    /** Returns whether the child, a member of its group or a descendant seen at a signal is still running. */
+    /** Lets the remaining processes outlive this JVM. */
+    void detach() {
+        if (watcher != null) {
+            watcher.dismiss();
+        }
+    }
+
+    /** Returns whether the child, a member of its session or a descendant seen at a signal is still running. */
     boolean isRunning() {
-        if (leadsGroup) {
-            Set<String> pids = members.stream().map(ProcessTree::pid).collect(Collectors.toSet());
-            try (Stream<Path> entries = Files.list(PROC)) {
-                return entries.anyMatch(entry -> {
-                    String group = processGroup(entry);
-                    return !group.isEmpty()
-                            && (group.equals(pid(process.toHandle()))
-                                    || pids.contains(entry.getFileName().toString()));
-                });
+        return (leadsGroup && Watcher.hasProc())
+                ? !runningMembers().isEmpty()
+                : members.stream().anyMatch(ProcessHandle::isAlive);
+    }
+
+    private void findMembers() {
+        process.descendants().forEach(this::add);
+        runningMembers().forEach(stat -> ProcessHandle.of(stat.pid()).ifPresent(this::add));
+    }
+
+    private void add(ProcessHandle member) {
+        if (members.add(member) && watcher != null && !isInGroup(member)) {
+            try {
+                // The watcher could not find this process after a signal has ended its parent.
+                watcher.watch(member.pid());
             } catch (IOException e) {
-                // There is no /proc, so only the known processes can be checked.
+                // The watcher was killed. This JVM still stops the process.
             }
         }
-        return members.stream().anyMatch(ProcessHandle::isAlive);
+    }
+
+    /** Returns the running members, and the processes in the sessions that members have created. */
+    private List<Stat> runningMembers() {
+        Set<Long> pids = members.stream().map(ProcessHandle::pid).collect(Collectors.toSet());
+        try (Stream<Path> entries = Watcher.hasProc() ? Files.list(PROC) : Stream.empty()) {
+            return entries.flatMap(entry -> stat(entry).stream())
+                    .filter(stat -> pids.contains(stat.pid()) || pids.contains(stat.session()))
+                    .toList();
+        } catch (IOException e) {
+            // /proc cannot be listed, so only the known processes can be checked.
+            return pids.stream()
+                    .flatMap(pid -> stat(PROC.resolve(pid.toString())).stream())
+                    .toList();
+        }
+    }
+
+    private boolean isInGroup(ProcessHandle member) {
+        return stat(PROC.resolve(Long.toString(member.pid())))
+                .filter(stat -> stat.group() == process.pid())
+                .isPresent();
     }
 
     /**
-     * Returns the process group ID from a directory of proc(5), or an empty string if the process has exited. Zombies
-     * count as exited: when this JVM is PID 1 in a container, it inherits orphans and never reaps them.
+     * Reads a directory of proc(5), or returns empty if the process has exited. Zombies count as exited: when this JVM
+     * is PID 1 in a container, it inherits orphans and never reaps them.
      */
-    private static String processGroup(Path procEntry) {
+    private static Optional<Stat> stat(Path procEntry) {
         try {
+            long pid = Long.parseLong(String.valueOf(procEntry.getFileName()));
             String stat = Files.readString(procEntry.resolve("stat"), StandardCharsets.ISO_8859_1);
-            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", 4);
-            return fields[0].equals("Z") ? "" : fields[2];
-        } catch (IOException e) {
+            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", 5);
+            return fields[0].equals("Z")
+                    ? Optional.empty()
+                    : Optional.of(new Stat(pid, Long.parseLong(fields[2]), Long.parseLong(fields[3])));
+        } catch (IOException | NumberFormatException e) {
             // The entry is not a process, or the process is gone.
-            return "";
+            return Optional.empty();
         }
-    }
-
-    private static String pid(ProcessHandle handle) {
-        return Long.toString(handle.pid());
     }
 
     private boolean signalGroup(String signal) throws InterruptedException {
         try {
             // Uses the shell's built-in, because minimal systems have no kill executable.
-            return new ProcessBuilder("/bin/sh", "-c", "kill -" + signal + " -" + process.pid())
+            return new ProcessBuilder(Shell.SH, "-c", "kill -" + signal + " -" + process.pid())
                             .redirectError(ProcessBuilder.Redirect.DISCARD)
                             .start()
                             .waitFor()
                     == 0;
         } catch (IOException e) {
-            // There is no shell, so the caller signals each process.
+            // The shell cannot be started, so the caller signals each process.
             return false;
         }
     }

@@ -8,9 +8,14 @@ final class Redaction {
     private static final Pattern OPTION =
             Pattern.compile("(?i)([?&][^=&\\s'\"]*(?:pass|pwd|secret|token|credential|key)[^=&\\s'\"]*=)[^&\\s'\"]*");
 
+    /** Hidden whole: the patterns above would take too long, and a cut could separate a password from its @. */
+    private static final Pattern LONG_WORD = Pattern.compile("(?<![^\\s'\"])[^\\s'\"]{500,}+");
+
     private Redaction() {}
 
     static String of(String text) {
-        return OPTION.matcher(CREDENTIALS.matcher(text).replaceAll("//***@")).replaceAll("$1***");
+        String shortWords = LONG_WORD.matcher(text).replaceAll("…");
+        return OPTION.matcher(CREDENTIALS.matcher(shortWords).replaceAll("//***@"))
+                .replaceAll("$1***");
     }
 }

@@ -36,8 +36,8 @@ import picocli.CommandLine.Spec;
             "The program's process group gets SIGTERM, and SIGKILL after the grace period, when renewals fail, when the"
                     + " lease is lost, or when this command gets SIGTERM, SIGINT or SIGHUP. SIGKILL is sent before the"
                     + " lease can expire, even if that shortens the grace period.",
-            "If this command is killed or stopped (SIGKILL, SIGSTOP), the lease is not renewed and the program keeps"
-                    + " running. The program has no controlling terminal, so it cannot prompt for a password.",
+            "If this command gets SIGKILL, the program gets SIGKILL at once. If it gets SIGSTOP, the lease is not renewed"
+                    + " and the program keeps running. The program has no controlling terminal, so it cannot prompt for a password.",
             "Example: holdfast run --name nightly --wait 5s redis://host -- ./job.sh --all"
         },
         exitCodeListHeading = "%nExit codes (otherwise the program's own, or 128 + n if signal n ended it):%n",
@@ -51,6 +51,9 @@ import picocli.CommandLine.Spec;
             "127:the program was not found"
         })
 final class RunCommand implements Callable<Integer> {
+    static final String PROGRAM = "-- PROGRAM ARGUMENT";
+
+    // The codes of this command lie below those that shells use. The code for busy is configurable, as in flock(1).
     static final int LOST = 120;
     static final int BUSY = 121;
     static final int UNAVAILABLE = 122;
@@ -127,11 +130,7 @@ final class RunCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "URI", description = UriArgument.DESCRIPTION)
     private String uri = "";
 
-    @Parameters(
-            index = "1..*",
-            arity = "1..*",
-            paramLabel = "-- PROGRAM ARGUMENT",
-            description = "The program and its arguments.")
+    @Parameters(index = "1..*", arity = "1..*", paramLabel = PROGRAM, description = "The program and its arguments.")
     private List<String> command = List.of();
 
     RunCommand(PrintWriter err) {
@@ -150,6 +149,10 @@ final class RunCommand implements Callable<Integer> {
             gracePeriod = GRACE.parse(grace);
             minimumHold = HOLD_AT_LEAST.parse(holdAtLeast);
             requirements = Require.parse(require).toArray(Require[]::new);
+            if (!Shell.exists()) {
+                NativeText.requireProcessArgument("--name", name);
+                command.forEach(word -> NativeText.requireProcessArgument("the program or one of its arguments", word));
+            }
         } catch (LockConfigurationException e) {
             throw new ParameterException(spec.commandLine(), String.join("; ", e.problems()));
         } catch (IllegalArgumentException e) {
@@ -192,11 +195,12 @@ final class RunCommand implements Callable<Integer> {
                     .run(command, minimumHold)
                     .orElse(LOST);
         } catch (AccessDeniedException e) {
-            return fail(NOT_EXECUTABLE, Text.printable(command.get(0)) + " is not executable");
+            return fail(NOT_EXECUTABLE, Text.shorten(Text.printable(command.get(0))) + " is not executable");
         } catch (IOException e) {
             return fail(
                     NOT_FOUND,
-                    Text.printable(command.get(0) + " was not found or cannot be started: " + e.getMessage()));
+                    Text.shorten(
+                            Text.printable(command.get(0) + " was not found or cannot be started: " + e.getMessage())));
         }
     }
 

@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one program under a lease, and stops the program before the lease can expire, when the lease is lost, or when
- * the JVM shuts down. The lease is released only after that.
+ * the JVM shuts down. The lease is released only after that. The program always gets SIGTERM, because a shutdown hook
+ * does not learn which signal the JVM got.
  */
 final class Supervisor {
     private static final String TOKEN_VARIABLE = "HOLDFAST_TOKEN";
@@ -68,7 +69,13 @@ final class Supervisor {
                 stopRequested.countDown();
             });
             long holdUntil = System.nanoTime() + minimumHold.toNanos();
-            return supervise(ProcessTree.start(command, environment(), Set.of(TOKEN_VARIABLE)), holdUntil);
+            ProcessTree program = ProcessTree.start(command, environment(), Set.of(TOKEN_VARIABLE));
+            try {
+                return supervise(program, holdUntil);
+            } catch (InterruptedException | RuntimeException | Error e) {
+                program.kill();
+                throw e;
+            }
         } finally {
             released.complete(true);
             try {
@@ -108,10 +115,13 @@ final class Supervisor {
         // A service manager signals all processes at once. The others may still be cleaning up after the child exits.
         if (stopRequested.getCount() == 0 || SIGNAL_EXIT_CODES.contains(program.exitCode())) {
             stop(program);
-        } else if (holdUntil - System.nanoTime() > 0 && lease.isHeld()) {
-            // The program has finished in time, so a later loss of the lease does not concern it.
-            stopRequested.await(holdUntil - System.nanoTime(), TimeUnit.NANOSECONDS);
-            return OptionalInt.of(program.exitCode());
+        } else {
+            program.detach();
+            if (holdUntil - System.nanoTime() > 0 && lease.isHeld()) {
+                // The program has finished in time, so a later loss of the lease does not concern it.
+                stopRequested.await(holdUntil - System.nanoTime(), TimeUnit.NANOSECONDS);
+                return OptionalInt.of(program.exitCode());
+            }
         }
         int code = program.exitCode();
         if (lease.release() == ReleaseOutcome.NOT_HELD || loss != null) {
@@ -141,6 +151,7 @@ final class Supervisor {
         while (program.isRunning() && System.nanoTime() - giveUpAt < 0) {
             pause(POLL);
         }
+        program.detach();
     }
 
     /** Passes the lease's remaining time to the schedule, and returns the current time. */

@@ -20,7 +20,8 @@ import picocli.CommandLine.Spec;
 
 /**
  * Implements {@code holdfast tck}. The TCK runs in a child JVM with the provider on its class path, because the TCK
- * starts further JVMs with that class path and must discover the provider as an application would.
+ * starts further JVMs with that class path and must discover the provider as an application would. The URI travels in
+ * the environment, because it can contain a password.
  */
 @Command(
         name = "tck",
@@ -73,7 +74,7 @@ final class TckCommand implements Callable<Integer> {
             paramLabel = "DIRECTORY",
             defaultValue = "holdfast-report",
             description = "The directory for the report (default holdfast-report).")
-    private Path report = Path.of("holdfast-report");
+    private String report = "holdfast-report";
 
     @Option(
             names = "--lease",
@@ -166,8 +167,11 @@ final class TckCommand implements Callable<Integer> {
             command.add("direct");
         }
         hooks().forEach((hook, value) -> command.add(hook + "=" + value));
+        command.forEach(argument -> NativeText.requireProcessArgument("an option", argument));
+        String servers = uri == null ? "" : UriArgument.resolve(uri);
+        NativeText.requireProcessArgument("the URI", servers);
         ProcessBuilder builder = new ProcessBuilder(command).inheritIO();
-        builder.environment().put(LockProviders.URI_VARIABLE, uri == null ? "" : UriArgument.resolve(uri));
+        builder.environment().put(LockProviders.URI_VARIABLE, servers);
         return builder.start().waitFor();
     }
 
@@ -182,6 +186,7 @@ final class TckCommand implements Callable<Integer> {
     private String classPath() {
         List<String> path = new ArrayList<>();
         for (String value : providers) {
+            NativeText.requireFileName("--provider", value);
             for (String jar : value.split(File.pathSeparator, -1)) {
                 if (!Files.exists(Path.of(jar))) {
                     throw new ParameterException(spec.commandLine(), "--provider: " + jar + " does not exist");

@@ -10,7 +10,17 @@ import java.util.regex.Pattern;
 final class Text {
     private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]");
 
+    private static final int KEPT_AT_EACH_END = 1000;
+
     private Text() {}
+
+    /** Removes the middle of a long message, which is where a message quotes its input. */
+    static String shorten(String message) {
+        return message.length() <= 2 * KEPT_AT_EACH_END
+                ? message
+                : message.substring(0, KEPT_AT_EACH_END) + " … "
+                        + message.substring(message.length() - KEPT_AT_EACH_END);
+    }
 
     /** Formats a duration, such as 500 ms, 1.5 s or 2 min. */
     static String of(Duration duration) {

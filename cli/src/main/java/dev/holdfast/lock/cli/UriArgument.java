@@ -1,6 +1,7 @@
 package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import java.util.List;
 
@@ -11,19 +12,34 @@ final class UriArgument {
 
     static final String DESCRIPTION = "The backend's URI, such as redis://host. " + FROM_ENVIRONMENT;
 
+    private static final List<String> FILE_OPTIONS =
+            List.of("tls-ca", "tls-cert", "tls-key", "sentinel-tls-ca", "sentinel-tls-cert", "sentinel-tls-key");
+
     private UriArgument() {}
 
+    /** Returns the URI, or throws if it is missing or names a file that the JVM cannot open in this locale. */
     static String resolve(String argument) {
-        if (!argument.equals("-")) {
-            return argument;
+        String uri = argument.equals("-") ? fromEnvironment() : argument;
+        try {
+            LockOptions options = LockOptions.parse(uri);
+            for (String option : FILE_OPTIONS) {
+                options.option(option).ifPresent(file -> NativeText.requireFileName("option " + option, file));
+            }
+        } catch (LockConfigurationException e) {
+            // Each command reports an invalid URI with its own exit code when it opens the client.
         }
-        String uri = System.getenv(LockProviders.URI_VARIABLE);
+        return uri;
+    }
+
+    private static String fromEnvironment() {
+        String uri = NativeText.variable(LockProviders.URI_VARIABLE);
         if (uri == null || uri.isEmpty()) {
             throw new LockConfigurationException(
                     "No URI was given",
                     List.of("the URI argument is -, but the environment variable " + LockProviders.URI_VARIABLE
                             + " is not set"));
         }
+        NativeText.requireText(LockProviders.URI_VARIABLE, uri);
         return uri;
     }
 }

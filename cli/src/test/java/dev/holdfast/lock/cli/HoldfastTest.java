@@ -59,6 +59,20 @@ class HoldfastTest {
         assertThat(err.toString()).isEmpty();
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "list redis://:%s@host",
+                "list memory: redis://:%s@host",
+                "list --format redis://:%s@host memory:",
+                "run --name n --wait redis://:%s@host memory: -- true"
+            })
+    void aMessageAboutALongArgumentIsShortAndHasNoPassword(String command) {
+        assertThat(run(command.formatted("/hush".repeat(20_000)).split(" ", -1)))
+                .isNotZero();
+        assertThat(err.toString()).hasSizeBetween(20, 2100).doesNotContain("hush");
+    }
+
     /** Owner IDs are random and lock names are arbitrary, so both can start with a dash. */
     @ParameterizedTest
     @ValueSource(

@@ -9,9 +9,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Library threads do not keep the JVM alive. */
+/** Library threads do not delay the exit of the JVM. The TCK's check C7 shows that they do not prevent it. */
+@Tag("full")
 class ProcessExitIT {
     @TempDir
     private Path directory;

@@ -1,62 +1,38 @@
 package dev.holdfast.lock.cli;
 
+import static dev.holdfast.lock.cli.ChildJvm.inThisJvm;
+import static dev.holdfast.lock.cli.Processes.isAlive;
+import static dev.holdfast.lock.cli.SharedRedis.uri;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.nodes.Link;
-import java.net.InetSocketAddress;
+import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.testcontainers.containers.GenericContainer;
-import org.testcontainers.containers.wait.strategy.Wait;
+import org.testcontainers.containers.wait.strategy.LogMessageWaitStrategy;
 import org.testcontainers.utility.DockerImageName;
 import org.testcontainers.utility.MountableFile;
 
 /** Runs the CLI jar against a real Redis. */
 class RunIT {
-    private static final GenericContainer<?> REDIS = new GenericContainer<>(
-                    DockerImageName.parse(System.getProperty("holdfast.image.redis", "redis:8.0")))
-            .withExposedPorts(6379)
-            .withCommand("redis-server", "--save", "");
-
     @TempDir
     private Path directory;
-
-    @BeforeAll
-    static void start() {
-        REDIS.start();
-    }
-
-    @AfterAll
-    static void stop() {
-        REDIS.stop();
-    }
-
-    private static String uri() {
-        return "redis://" + REDIS.getHost() + ":" + REDIS.getMappedPort(6379);
-    }
-
-    private static String redis(String... command) throws Exception {
-        List<String> fullCommand = new ArrayList<>(List.of("redis-cli"));
-        fullCommand.addAll(List.of(command));
-        return REDIS.execInContainer(fullCommand.toArray(String[]::new))
-                .getStdout()
-                .strip();
-    }
 
     private static List<String> run(String... arguments) {
         List<String> command = new ArrayList<>(List.of("-jar", System.getProperty("holdfast.jar", ""), "run"));
@@ -77,12 +53,9 @@ class RunIT {
                 .start();
     }
 
-    private static void until(String what, Callable<Boolean> condition) throws Exception {
-        long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
-        while (!condition.call()) {
-            assertThat(System.nanoTime() - limit).as("20 s until " + what).isNegative();
-            Thread.sleep(20);
-        }
+    /** Runs {@code holdfast run} without a new JVM. The program must not write to the standard streams. */
+    private static ChildJvm.Result runHere(String... arguments) {
+        return inThisJvm(Stream.concat(Stream.of("run"), Stream.of(arguments)).toArray(String[]::new));
     }
 
     /** Returns a script that writes its PID and those of a child and a grandchild to files, and then waits. */
@@ -96,31 +69,28 @@ class RunIT {
     }
 
     private long pid(String file) throws Exception {
-        Path written = directory.resolve(file);
-        until(file + " is written", () -> Files.exists(written) && Files.size(written) > 1);
-        return Long.parseLong(Files.readString(written).strip());
+        return Processes.pid(directory.resolve(file));
     }
 
-    /** A zombie has no command, and counts as dead. */
-    private static boolean isAlive(long pid) {
-        return ProcessHandle.of(pid)
-                .flatMap(process -> process.info().command())
-                .isPresent();
+    private static boolean isHeld(String name) throws Exception {
+        try (LockClient client = LockProviders.open(uri())) {
+            return client.inspect(name).orElseThrow().holder().isPresent();
+        }
     }
 
     @Test
     void passesTheTokenAndReturnsTheProgramsExitCode() throws Exception {
         String script = "echo $HOLDFAST_NAME $HOLDFAST_TOKEN $HOLDFAST_LEASE; exit 7";
-        ChildJvm.Result first = runToEnd("--name", "nightly", "--wait", "5s", uri(), "--", "sh", "-c", script);
-        ChildJvm.Result second = runToEnd("--name", "nightly", uri(), "--", "sh", "-c", script);
-        assertThat(first.err()).isEmpty();
-        assertThat(first.exit()).isEqualTo(7);
-        String[] before = first.out().strip().split(" ", -1);
-        String[] after = second.out().strip().split(" ", -1);
+        ChildJvm.Result result = runToEnd("--name", "nightly", "--wait", "5s", uri(), "--", "sh", "-c", script);
+        assertThat(result.err()).isEmpty();
+        assertThat(result.exit()).isEqualTo(7);
+        runHere("--name", "nightly", uri(), "--", "sh", "-c", "exec >" + directory + "/second; " + script);
+        String[] before = result.out().strip().split(" ", -1);
+        String[] after = Files.readString(directory.resolve("second")).strip().split(" ", -1);
         assertThat(before).hasSize(3).startsWith("nightly");
         assertThat(Long.parseLong(after[1])).isGreaterThan(Long.parseLong(before[1]));
         assertThat(after[2]).isNotEqualTo(before[2]);
-        assertThat(key("nightly")).isEmpty();
+        assertThat(isHeld("nightly")).isFalse();
     }
 
     @Test
@@ -129,24 +99,24 @@ class RunIT {
         try {
             long program = pid("program");
             ChildJvm.Result refused =
-                    runToEnd("--name", "busy", "--wait", "0ms", uri(), "--", "touch", directory + "/ran");
+                    runHere("--name", "busy", "--wait", "0ms", uri(), "--", "touch", directory + "/ran");
             assertThat(refused.exit()).isEqualTo(RunCommand.BUSY);
             assertThat(refused.err()).contains("\"busy\" was held by others");
-            assertThat(runToEnd("--name", "busy", "--wait=0ms", "--busy-code=5", uri(), "--", "true")
+            assertThat(runHere("--name", "busy", "--wait=0ms", "--busy-code=5", uri(), "--", "true")
                             .exit())
                     .isEqualTo(5);
             assertThat(directory.resolve("ran")).doesNotExist();
 
             // On SIGTERM, the whole process tree exits before the lock is released.
             holder.destroy();
-            ChildJvm.Result next =
-                    runToEnd("--name", "busy", "--wait", "10s", uri(), "--", "sh", "-c", "kill -0 " + program);
+            ChildJvm.Result next = runHere(
+                    "--name", "busy", "--wait", "10s", uri(), "--", "sh", "-c", "kill -0 " + program + " 2>/dev/null");
             assertThat(next.exit()).isEqualTo(1);
             assertThat(holder.waitFor(20, TimeUnit.SECONDS)).isTrue();
             assertThat(holder.exitValue()).isEqualTo(128 + 15);
             for (String file : List.of("child", "grandchild")) {
                 long pid = pid(file);
-                until(file + " has ended", () -> !isAlive(pid));
+                Wait.until(file + " has ended", () -> !isAlive(pid));
             }
         } finally {
             holder.destroyForcibly();
@@ -165,11 +135,11 @@ class RunIT {
                 + "/program'; wait";
         Process holder = startRun("--name", "clean", "--grace=10s", uri(), "--", "sh", "-c", cleaning);
         try {
-            until("the program is ready", () -> Files.exists(directory.resolve("ready")));
+            Wait.until("the program is ready", () -> Files.exists(directory.resolve("ready")));
             String pids = all ? pid("program") + " " + pid("child") + " " + holder.pid() : "" + holder.pid();
             int unused = new ProcessBuilder("sh", "-c", "kill " + pids).start().waitFor();
             ChildJvm.Result next =
-                    runToEnd("--name", "clean", "--wait", "10s", uri(), "--", "test", "-e", directory + "/clean");
+                    runHere("--name", "clean", "--wait", "10s", uri(), "--", "test", "-e", directory + "/clean");
             assertThat(next.exit()).isZero();
         } finally {
             holder.destroyForcibly();
@@ -184,7 +154,7 @@ class RunIT {
                 + signals + "; do :; done; sleep 0.5";
         Process holder = startRun("--name", "once", "--grace=10s", uri(), "--", "sh", "-c", counting);
         try {
-            until("the program is ready", () -> Files.exists(directory.resolve("ready")));
+            Wait.until("the program is ready", () -> Files.exists(directory.resolve("ready")));
             holder.destroy();
             assertThat(holder.waitFor(20, TimeUnit.SECONDS)).isTrue();
             assertThat(directory.resolve("signals")).hasContent("once");
@@ -206,13 +176,30 @@ class RunIT {
                 "echo $$ > " + directory + "/program");
         try {
             long program = pid("program");
-            until("the process has exited", () -> !isAlive(program));
-            assertThat(key("short")).isNotEmpty();
+            Wait.until("the process has exited", () -> !isAlive(program));
+            assertThat(isHeld("short")).isTrue();
             holder.destroy();
             assertThat(holder.waitFor(20, TimeUnit.SECONDS)).isTrue();
-            assertThat(key("short")).isEmpty();
+            assertThat(isHeld("short")).isFalse();
         } finally {
             holder.destroyForcibly();
+        }
+    }
+
+    @Test
+    void aNameSelectsTheSameLockWithoutALocale() throws Exception {
+        String uri = uri() + "?namespace=cities";
+        try (LockClient client = LockProviders.open(uri);
+                Lease held = client.acquire(LockRequest.of("münchen"))) {
+            ChildJvm.Result result = ChildJvm.script(directory, """
+                    env -i $HOLDFAST run --name münchen --wait 0ms '%1$s' -- echo ran; echo $?
+                    env -i $HOLDFAST list '%1$s'
+                    env -i $HOLDFAST release --yes --name münchen '%1$s'
+                    """.formatted(uri));
+            assertThat(result.out())
+                    .startsWith("121\nlock:    münchen\nholder:  " + held.id())
+                    .endsWith("\nreleased\n");
+            assertThat(result.err()).contains("lock \"münchen\" was held by others");
         }
     }
 
@@ -249,56 +236,50 @@ class RunIT {
                             "sh",
                             "-c",
                             program));
-            container.waitingFor(Wait.forLogMessage("ready\\n", 1)).start();
+            container
+                    .waitingFor(new LogMessageWaitStrategy().withRegEx("ready\\n"))
+                    .start();
             container
                     .getDockerClient()
                     .killContainerCmd(container.getContainerId())
                     .withSignal("TERM")
                     .exec();
-            until("the process has exited", () -> !container.isRunning());
+            Wait.until("the process has exited", () -> !container.isRunning());
         }
     }
 
     @Test
     void aLostLeaseKillsTheWholeProcessTree() throws Exception {
-
         Process holder =
                 startRun("--name", "lost", "--lease=2s", "--grace=200ms", uri(), "--", "sh", "-c", ignoringSigterm());
         try {
             List<Long> all = List.of(pid("program"), pid("child"), pid("grandchild"));
-            assertThat(redis("del", key("lost"))).isEqualTo("1");
+            assertThat(inThisJvm("release", "--yes", "--name", "lost", uri()).exit())
+                    .isZero();
             assertThat(holder.waitFor(20, TimeUnit.SECONDS)).isTrue();
             assertThat(holder.exitValue()).isEqualTo(RunCommand.LOST);
             assertThat(Files.readString(directory.resolve("log"))).contains("the lease of \"lost\" is lost (");
             for (long pid : all) {
-                until(pid + " has ended", () -> !isAlive(pid));
+                Wait.until(pid + " has ended", () -> !isAlive(pid));
             }
         } finally {
             holder.destroyForcibly();
         }
     }
 
-    private static String key(String name) throws Exception {
-        return redis("keys", "*" + name + "*")
-                .lines()
-                .filter(k -> !k.contains("token"))
-                .findFirst()
-                .orElse("");
-    }
-
     @Test
     void aPartitionedProgramThatIgnoresSigtermIsDeadBeforeTheNextGrant() throws Exception {
-        try (Link link = Link.to(() -> new InetSocketAddress(REDIS.getHost(), REDIS.getMappedPort(6379)));
+        try (Link link = Link.to(() -> SharedRedis.address());
                 LockClient next = LockProviders.open(uri())) {
-            String viaLink = "redis://127.0.0.1:" + link.address().getPort();
+            String viaLink = SharedRedis.uri(link.address());
             Process holder =
-                    startRun("--name", "cut", "--lease=3s", "--grace=1m", viaLink, "--", "sh", "-c", ignoringSigterm());
+                    startRun("--name", "cut", "--lease=6s", "--grace=1m", viaLink, "--", "sh", "-c", ignoringSigterm());
             List<Long> pids = List.of(pid("program"), pid("child"), pid("grandchild"));
             try {
                 link.hold();
                 next.acquire(LockRequest.of("cut").waitUpTo(Duration.ofSeconds(20)))
                         .close();
-                assertThat(pids).as("processes at the next grant").noneMatch(RunIT::isAlive);
+                assertThat(pids).as("processes at the next grant").noneMatch(Processes::isAlive);
                 link.mend();
                 assertThat(holder.waitFor(20, TimeUnit.SECONDS)).isTrue();
                 assertThat(holder.exitValue()).isEqualTo(RunCommand.LOST);
@@ -310,6 +291,7 @@ class RunIT {
     }
 
     @Test
+    @Tag("full")
     void aProgramOutlivesItsLeaseWhileRenewalsSucceed() throws Exception {
         assertThat(runToEnd("--name", "long", "--lease=2s", "--grace=1m", uri(), "--", "sleep", "2.5")
                         .exit())
@@ -317,14 +299,14 @@ class RunIT {
     }
 
     @Test
-    void raiseTokensRaisesTheNextToken() throws Exception {
+    void raiseTokensRaisesTheNextToken() {
         String namespace = uri() + "?namespace=restored&tokens=counter";
-        assertThat(holdfast("raise-tokens", "--above", "52000", namespace).exit())
+        assertThat(inThisJvm("raise-tokens", "--above", "52000", namespace).exit())
                 .isZero();
-        assertThat(runToEnd("--name", "n", namespace, "--", "sh", "-c", "echo $HOLDFAST_TOKEN")
-                        .out())
-                .isEqualToIgnoringNewLines("52001");
-        ChildJvm.Result tooLarge = holdfast("raise-tokens", "--above=" + Long.MAX_VALUE, namespace);
+        assertThat(runHere("--name", "n", namespace, "--", "sh", "-c", "test $HOLDFAST_TOKEN = 52001")
+                        .exit())
+                .isZero();
+        ChildJvm.Result tooLarge = inThisJvm("raise-tokens", "--above=" + Long.MAX_VALUE, namespace);
         assertThat(tooLarge.exit()).isEqualTo(2);
         assertThat(tooLarge.err()).contains("at most");
     }
@@ -332,58 +314,53 @@ class RunIT {
     @Test
     void eachFailureHasItsExitCode() throws Exception {
         Path text = Files.writeString(directory.resolve("text"), "no program");
-        assertThat(runToEnd("--name", "n", uri(), "--", "no-such-program").exit())
+        assertThat(runHere("--name", "n", uri(), "--", "no-such-program").exit())
                 .isEqualTo(RunCommand.NOT_FOUND);
-        assertThat(runToEnd("--name", "n", uri(), "--", text.toString()).exit()).isEqualTo(RunCommand.NOT_EXECUTABLE);
-        assertThat(runToEnd("--name", "n", "--wait=100ms", "redis://127.0.0.1:1", "--", "true")
+        assertThat(runHere("--name", "n", uri(), "--", text.toString()).exit()).isEqualTo(RunCommand.NOT_EXECUTABLE);
+        assertThat(runHere("--name", "n", "--wait=100ms", "redis://127.0.0.1:1", "--", "true")
                         .exit())
                 .isEqualTo(RunCommand.UNAVAILABLE);
-        ChildJvm.Result refused = runToEnd("--name", "n", uri().replace("://", "://:wrong-hush@"), "--", "true");
+        ChildJvm.Result refused =
+                runHere("--name", "n", uri().replace(SharedRedis.PASSWORD, "wrong-hush"), "--", "true");
         assertThat(refused.exit()).isEqualTo(RunCommand.REFUSED);
         assertThat(refused.err()).doesNotContain("wrong-hush");
-        ChildJvm.Result unmet = runToEnd("--name", "n", "--require=correctness", uri(), "--", "true");
+        ChildJvm.Result unmet = runHere("--name", "n", "--require=correctness", uri(), "--", "true");
         assertThat(unmet.exit()).isEqualTo(2);
         assertThat(unmet.err())
                 .contains("correctness: fencing is ORDERED, needed DURABLE", "observed: appendonly is no", "zookeeper");
         for (String wrong : List.of("--wait=-1s", "--lease=soon", "--require=safe", "--name=")) {
-            ChildJvm.Result usage = runToEnd("--name", "n", wrong, uri(), "--", "touch", directory + "/ran");
+            ChildJvm.Result usage = runHere("--name", "n", wrong, uri(), "--", "touch", directory + "/ran");
             assertThat(usage.exit()).as(wrong).isEqualTo(2);
             assertThat(usage.err()).as(wrong).startsWith("holdfast: ");
         }
         assertThat(directory.resolve("ran")).doesNotExist();
     }
 
-    private ChildJvm.Result holdfast(String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of("-jar", System.getProperty("holdfast.jar", "")));
-        command.addAll(List.of(arguments));
-        return ChildJvm.run(directory, Map.of(), command);
-    }
-
     @Test
     void listShowsTheHolderAndReleaseRevokesIt() throws Exception {
-        ChildJvm.Result free = holdfast("list", "--name", "stuck", uri());
+        ChildJvm.Result free = inThisJvm("list", "--name", "stuck", uri());
         assertThat(free.out().lines()).containsExactly("holder:  nobody", "waiters: none");
-        assertThat(holdfast("release", "--yes", "--name", "stuck", uri()).exit())
+        assertThat(inThisJvm("release", "--yes", "--name", "stuck", uri()).exit())
                 .isEqualTo(1);
         String program = "echo $HOLDFAST_LEASE > " + directory + "/id; sleep 300";
         Process holder = startRun("--name", "stuck", "--lease=2s", uri(), "--", "sh", "-c", program);
         try {
             Path written = directory.resolve("id");
-            until("the program has started", () -> Files.exists(written) && Files.size(written) > 1);
+            Wait.until("the program has started", () -> Files.exists(written) && Files.size(written) > 1);
             String id = Files.readString(written).strip();
-            assertThat(holdfast("list", "--name", "stuck", uri()).out())
+            assertThat(inThisJvm("list", "--name", "stuck", uri()).out())
                     .startsWith("holder:  " + id + ", token ")
                     .contains(" more unless renewed")
                     .contains("waiters: none");
             // Empty input is not a confirmation.
-            ChildJvm.Result unconfirmed = holdfast("release", "--name", "stuck", uri());
+            ChildJvm.Result unconfirmed = ChildJvm.script(directory, "$HOLDFAST release --name stuck " + uri());
             assertThat(unconfirmed.exit()).isEqualTo(1);
             assertThat(unconfirmed.out()).contains("Type yes: nothing was released");
-            ChildJvm.Result other = holdfast("release", "--holder=" + id + "x", "--name", "stuck", uri());
+            ChildJvm.Result other = inThisJvm("release", "--holder=" + id + "x", "--name", "stuck", uri());
             assertThat(other.exit()).isEqualTo(1);
             assertThat(other.out()).contains("another owner holds the lock");
             assertThat(holder.isAlive()).isTrue();
-            assertThat(holdfast("release", "--yes", "--name", "stuck", uri()).out())
+            assertThat(inThisJvm("release", "--yes", "--name", "stuck", uri()).out())
                     .contains("released");
             assertThat(holder.waitFor(20, TimeUnit.SECONDS)).isTrue();
             assertThat(holder.exitValue()).isEqualTo(RunCommand.LOST);

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -108,16 +109,26 @@ class TckIT {
         refused("nobody", "--uri", "nobody://x");
         refused("The URI is invalid", "--uri", "memory://x?:hush@");
         refused("no family, rule or check \"W99\"; --list", "--uri", "memory://x", "--only", "W99");
-        refused("absent.jar does not exist", "--uri", "memory://x", "--provider", "absent.jar");
-        refused("--lease", "--uri", "memory://x", "--lease", "soon");
+        refusedByTheCommand("absent.jar does not exist", "--uri", "memory://x", "--provider", "absent.jar");
+        refusedByTheCommand("--lease", "--uri", "memory://x", "--lease", "soon");
         refused("--kill needs --start", "--uri", "memory://x", "--kill", "true");
-        refused("--full and --safety", "--uri", "memory://x", "--full", "--safety");
-        refused("Missing: --uri");
+        refusedByTheCommand("--full and --safety", "--uri", "memory://x", "--full", "--safety");
+        refusedByTheCommand("Missing: --uri");
         assertThat(report).doesNotExist();
     }
 
     private void refused(String because, String... arguments) throws Exception {
-        ChildJvm.Result result = tck(arguments);
+        assertRefused(tck(arguments), because);
+    }
+
+    private static void refusedByTheCommand(String because, String... arguments) {
+        assertRefused(
+                ChildJvm.inThisJvm(
+                        Stream.concat(Stream.of("tck"), Stream.of(arguments)).toArray(String[]::new)),
+                because);
+    }
+
+    private static void assertRefused(ChildJvm.Result result, String because) {
         assertThat(result.out() + result.err()).contains(because).doesNotContain("hush", "\tat ", "\u2714");
         assertThat(result.exit()).as(because).isEqualTo(2);
     }
