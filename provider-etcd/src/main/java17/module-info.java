@@ -5,7 +5,9 @@ module dev.holdfast.lock.etcd {
     requires transitive jetcd.core;
     requires io.grpc;
     requires io.grpc.netty;
+    requires io.netty.common;
     requires io.netty.handler;
+    requires io.netty.transport;
     requires jetcd.common;
 
     // jetcd and gRPC are automatic modules, which cannot declare that they need these.

@@ -26,7 +26,7 @@ final class Contender {
     private volatile long token;
     private volatile boolean enqueueResponded;
     private volatile boolean enqueueInFlight;
-    private volatile @Nullable CompletableFuture<Void> unattended;
+    private volatile @Nullable CompletableFuture<Void> idleEnded;
 
     Contender(LockKeys lock, String ownerId, LeasePool.IdleLease lease, @Nullable DelayMarker marker) {
         this.lock = lock;
@@ -144,26 +144,26 @@ final class Contender {
         return leaseRecycled.get();
     }
 
-    /** Records that no caller is waiting: either another caller takes over this contender, or it leaves the queue. */
-    void markUnattended() {
-        if (unattended == null) {
-            unattended = new CompletableFuture<>();
+    /** Records that no caller waits with this contender. Another caller soon takes it over, or it leaves the queue. */
+    void markIdle() {
+        if (idleEnded == null) {
+            idleEnded = new CompletableFuture<>();
         }
     }
 
     /** Records that another caller has taken over, or that this contender is no longer waiting in the queue. */
-    void clearUnattended() {
-        CompletableFuture<Void> pending = unattended;
-        unattended = null;
+    void endIdle() {
+        CompletableFuture<Void> pending = idleEnded;
+        idleEnded = null;
         if (pending != null) {
             pending.complete(null);
         }
     }
 
-    /** Returns a future that {@link #clearUnattended} completes, or null if a caller is using this contender. */
+    /** Returns a future that {@link #endIdle} completes, or null if a caller is using this contender. */
     @Nullable
-    CompletableFuture<Void> unattended() {
-        return unattended;
+    CompletableFuture<Void> idleEnded() {
+        return idleEnded;
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.WaiterLimit;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -25,10 +26,10 @@ final class ContenderQueue {
     private final LockDelay lockDelay;
     private final EtcdProbe probe;
     private final EtcdRenewer renewer;
-    private final TimeSource time;
     private final ContenderRegistry contenders;
     private final QueueOperations operations;
     private final DeleteWatcher watcher;
+    private final EtcdQueueEntry.Context entries;
 
     ContenderQueue(
             RequestRunner requests,
@@ -42,10 +43,11 @@ final class ContenderQueue {
         this.lockDelay = lockDelay;
         this.probe = probe;
         this.renewer = renewer;
-        this.time = time;
         this.contenders = new ContenderRegistry(requests, leasePool, lockDelay, time);
         this.operations = new QueueOperations(requests, lockDelay, probe, time);
         this.watcher = new DeleteWatcher(time);
+        this.entries =
+                new EtcdQueueEntry.Context(this, watcher, requests, new WaiterLimit(time), new WaiterLimit(time), time);
     }
 
     AcquireResult acquire(LockKeys lock, AcquireAttempt attempt, long deadline)
@@ -61,7 +63,7 @@ final class ContenderQueue {
         // An attempt that will not wait reads first, so that polling a busy lock writes no key.
         boolean readFirst = !attempt.mayQueue();
         if (readFirst) {
-            contenders.awaitUnattended(lock, deadline);
+            contenders.awaitIdle(lock, deadline);
         }
         LeasePool.IdleLease lease = leasePool.take(attempt.lease());
         boolean busy;
@@ -106,7 +108,7 @@ final class ContenderQueue {
 
     /** Gets the marker's lease ready and, if {@code readFirst} is set, reads in parallel whether the lock is busy. */
     private CompletableFuture<Boolean> prepare(
-            Connection connection, LockKeys lock, AcquireAttempt attempt, boolean readFirst) {
+            MemberConnection connection, LockKeys lock, AcquireAttempt attempt, boolean readFirst) {
         CompletableFuture<?> markerLease =
                 lockDelay.prefetchLease(connection.client(), attempt.lease(), Freshness.of(attempt));
         CompletableFuture<Boolean> busy =
@@ -142,9 +144,10 @@ final class ContenderQueue {
                 boolean created = view.status() == QueueView.Status.CREATED;
                 // A repeated request must restart the lease (rule P3).
                 Freshness freshness = created ? Freshness.of(attempt) : Freshness.WHOLE_LEASE;
-                return grant(attempt, contender, freshness, created, deadline);
+                AcquireResult result = grant(attempt, contender, freshness, created, deadline);
+                return result instanceof AcquireResult.Granted ? result : null;
             }
-            contender.markUnattended();
+            contender.markIdle();
             contenders.remove(contender, deadline);
             return BUSY;
         } catch (BackendException e) {
@@ -155,7 +158,8 @@ final class ContenderQueue {
 
     /**
      * Releases a hold and enqueues the next attempt in one transaction. This needs an idle lease. Without one, the
-     * engine releases the hold alone, and the pool has a lease by the next release.
+     * engine releases the hold alone, and the pool has a lease by the next release. Reusing the hold's lease would
+     * keep the lock alive after a lost release, and a revocation could not undo the enqueue alone.
      */
     AcquireResult releaseAndEnqueue(Contender holder, AcquireAttempt next, long deadline)
             throws BackendException, InterruptedException {
@@ -198,7 +202,7 @@ final class ContenderQueue {
         }
     }
 
-    /** The engine may pass the grant of a handoff on to a waiter with a fixed lease, so it needs a whole lease. */
+    /** The engine may pass this grant on to a waiter with a fixed lease, so it needs a whole lease. */
     private boolean suitsAnyWaiter(AcquireAttempt next, Contender contender, QueueView view) {
         boolean createdWhole = view.status() == QueueView.Status.CREATED && !next.renewed();
         return operations.isReadyForGrant(contender, Freshness.WHOLE_LEASE, next.minimumHold(), createdWhole);
@@ -237,9 +241,8 @@ final class ContenderQueue {
     private AcquireResult queued(
             AcquireAttempt attempt, Contender contender, Predecessors predecessors, QueueView view) {
         predecessors.update(view);
-        contender.markUnattended();
-        return new AcquireResult.Queued(
-                new EtcdQueueEntry(this, watcher, requests, time, attempt, contender, predecessors));
+        contender.markIdle();
+        return new AcquireResult.Queued(new EtcdQueueEntry(entries, attempt, contender, predecessors));
     }
 
     /** Reads the queue for a waiter and keeps its keys alive. Removes the contender if it has lost its position. */
@@ -253,9 +256,8 @@ final class ContenderQueue {
 
     /**
      * Grants the lock to a contender without predecessors, once its lease is fresh enough and the probe is current.
-     * Returns null, and removes the contender, if it has lost its position.
+     * Returns {@link #BUSY}, and removes the contender, if it has lost its position.
      */
-    @Nullable
     AcquireResult grant(
             AcquireAttempt attempt, Contender contender, Freshness freshness, boolean justCreated, long deadline)
             throws BackendException, InterruptedException {
@@ -265,7 +267,7 @@ final class ContenderQueue {
                     .extendForGrant(contender, attempt.minimumHold(), deadline)
                     .isGone()) {
                 contenders.removeBeforeRetry(contender, deadline);
-                return null;
+                return BUSY;
             }
             probe.awaitCurrent(deadline);
         }

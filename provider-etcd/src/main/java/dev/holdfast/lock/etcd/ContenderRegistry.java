@@ -35,14 +35,17 @@ final class ContenderRegistry {
 
     void unregister(Contender contender) {
         byOwnerId.remove(contender.ownerId(), contender);
-        contender.clearUnattended();
+        contender.endIdle();
     }
 
     /** Waits for this client's contenders that are about to leave the queue, which would make a free lock seem busy. */
-    void awaitUnattended(LockKeys lock, long deadline) throws InterruptedException {
+    void awaitIdle(LockKeys lock, long deadline) throws InterruptedException {
         for (Contender contender : byOwnerId.values()) {
-            CompletableFuture<Void> pending = contender.unattended();
-            if (pending != null && contender.lock().equals(lock)) {
+            CompletableFuture<Void> pending = contender.idleEnded();
+            // An expired contender is still registered if its timer could not be set.
+            if (pending != null
+                    && contender.lock().equals(lock)
+                    && !contender.isLeaseOlderThan(contender.leaseLength().toNanos(), time.nanoTime())) {
                 time.await(pending, deadline);
             }
         }

@@ -1,6 +1,9 @@
 package dev.holdfast.lock.etcd;
 
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
+import dev.holdfast.lock.spi.support.Offload;
 import io.etcd.jetcd.Watch;
 import io.etcd.jetcd.options.WatchOption;
 import io.etcd.jetcd.watch.WatchEvent;
@@ -11,7 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,12 +23,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A watch starts at the current revision, and the waiter reads the queue again once it has started. etcd would serve
  * a watch from a past revision up to 100 ms late.
+ *
+ * <p>A watch on the predecessor alone would not report the waiter's own key, which costs five requests per grant.
+ * Events carry no previous values, which would cost the server a read each.
  */
 final class DeleteWatcher {
     private static final long IDLE_TIMEOUT = Duration.ofSeconds(2).toNanos();
 
+    /** A watch that the server has not confirmed by then is replaced, because an error may have kept it from starting. */
+    private static final long MAX_START_TIME = Duration.ofSeconds(30).toNanos();
+
     private final TimeSource time;
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex lock = new Mutex();
 
     // Guarded by the lock, which is never held during a blocking call.
     private final Map<LockKeys, LockWatch> watches = new HashMap<>();
@@ -38,21 +47,26 @@ final class DeleteWatcher {
     /** The watch on one lock's key range. Fields that are not volatile are guarded by the outer lock. */
     private final class LockWatch {
         final LockKeys keys;
+        final MemberConnection connection;
+        final long createdAt = time.nanoTime();
         final Set<Predecessors> subscribers = new HashSet<>();
         volatile Watch.@Nullable Watcher watcher;
         volatile boolean ended;
+        /** Is set while a response is handled, and stays set if that fails. */
+        volatile boolean missedEvents;
         /** The revision after which a new subscriber sees every deletion; 0 until the watch has started. */
         long revision;
 
         long idleSince;
-        /** Whether the idle timer is set. There is at most one, however often waiters come and go. */
-        boolean idleTimerSet;
+        /** When the idle timer is due. At most one is pending, however often waiters come and go. */
+        long idleTimerAt = time.nanoTime();
 
-        LockWatch(LockKeys keys) {
+        LockWatch(LockKeys keys, MemberConnection connection) {
             this.keys = keys;
+            this.connection = connection;
         }
 
-        void start(Connection connection) {
+        void start() {
             WatchOption deletions = WatchOption.builder()
                     .withRange(keys.end())
                     .withCreateNotify(true)
@@ -74,12 +88,28 @@ final class DeleteWatcher {
             }
         }
 
+        /** Returns whether the watch has stopped working without being ended. */
+        boolean isBroken() {
+            return connection.isDead() || (revision == 0 && time.nanoTime() - createdAt > MAX_START_TIME);
+        }
+
         private void onResponse(WatchResponse response) {
+            if (missedEvents) {
+                // The missed events may have deleted a subscriber's own key, so later events prove nothing.
+                end();
+                return;
+            }
+            missedEvents = true;
+            report(response);
+            missedEvents = false;
+        }
+
+        private void report(WatchResponse response) {
             List<Predecessors.Deletion> deletions = response.getEvents().stream()
                     .map(WatchEvent::getKeyValue)
                     .map(key -> new Predecessors.Deletion(key.getKey(), key.getModRevision()))
                     .toList();
-            locked(() -> {
+            lock.run(() -> {
                 if (deletions.isEmpty()) {
                     // A response without events confirms that the watch has started.
                     revision = response.getHeader().getRevision();
@@ -100,22 +130,26 @@ final class DeleteWatcher {
 
         /** Closes the watch and notifies its subscribers. Idempotent. */
         void end() {
-            locked(() -> {
+            lock.run(() -> {
                 ended = true;
                 watches.remove(keys, this);
                 subscribers.forEach(Predecessors::watchEnded);
                 subscribers.clear();
             });
             Watch.Watcher started = watcher;
-            if (started != null) {
-                started.close();
+            try {
+                if (started != null) {
+                    started.close();
+                }
+            } catch (RejectedExecutionException e) {
+                // The connection's I/O thread has died, and the watch with it.
             }
         }
     }
 
     /** Subscribes to a lock's deletions if the lock is already watched. */
     void subscribeIfWatched(LockKeys keys, Predecessors subscriber) {
-        locked(() -> {
+        lock.run(() -> {
             LockWatch watch = watches.get(keys);
             if (watch != null) {
                 watch.add(subscriber);
@@ -124,7 +158,14 @@ final class DeleteWatcher {
     }
 
     /** Subscribes to a lock's deletions, and starts a watch on this connection if there is none. Idempotent. */
-    void subscribe(LockKeys keys, Connection connection, Predecessors subscriber) {
+    void subscribe(LockKeys keys, MemberConnection connection, Predecessors subscriber) {
+        LockWatch broken = lock.get(() -> {
+            LockWatch watch = watches.get(keys);
+            return watch != null && watch.isBroken() ? watch : null;
+        });
+        if (broken != null) {
+            Offload.run(time, broken::end);
+        }
         LockWatch created = null;
         lock.lock();
         try {
@@ -134,7 +175,7 @@ final class DeleteWatcher {
             }
             LockWatch watch = watches.get(keys);
             if (watch == null) {
-                watch = new LockWatch(keys);
+                watch = new LockWatch(keys, connection);
                 watches.put(keys, watch);
                 created = watch;
             }
@@ -143,16 +184,16 @@ final class DeleteWatcher {
             lock.unlock();
         }
         if (created != null) {
-            created.start(connection);
+            Offload.run(time, created::start);
         }
     }
 
     void unsubscribe(LockKeys keys, Predecessors subscriber) {
-        locked(() -> {
+        lock.run(() -> {
             LockWatch watch = watches.get(keys);
             if (watch != null && watch.subscribers.remove(subscriber) && watch.subscribers.isEmpty()) {
                 watch.idleSince = time.nanoTime();
-                if (!watch.idleTimerSet) {
+                if (watch.idleSince - watch.idleTimerAt >= 0) {
                     setIdleTimer(watch);
                 }
             }
@@ -160,31 +201,28 @@ final class DeleteWatcher {
     }
 
     void close() {
-        List<LockWatch> open;
-        lock.lock();
-        try {
+        List<LockWatch> open = lock.get(() -> {
             closed = true;
-            open = List.copyOf(watches.values());
-        } finally {
-            lock.unlock();
-        }
+            return List.copyOf(watches.values());
+        });
         open.forEach(LockWatch::end);
     }
 
     private void setIdleTimer(LockWatch watch) {
-        watch.idleTimerSet = true;
         time.schedule(() -> endIfIdle(watch), watch.idleSince + IDLE_TIMEOUT);
+        watch.idleTimerAt = watch.idleSince + IDLE_TIMEOUT;
     }
 
     private void endIfIdle(LockWatch watch) {
         lock.lock();
         try {
-            watch.idleTimerSet = false;
             if (watch.ended || !watch.subscribers.isEmpty()) {
                 return;
             }
             if (time.nanoTime() - watch.idleSince < IDLE_TIMEOUT) {
-                setIdleTimer(watch);
+                if (Deadlines.hasPassed(time, watch.idleTimerAt)) {
+                    setIdleTimer(watch);
+                }
                 return;
             }
             watches.remove(watch.keys, watch);
@@ -192,14 +230,5 @@ final class DeleteWatcher {
             lock.unlock();
         }
         watch.end();
-    }
-
-    private void locked(Runnable action) {
-        lock.lock();
-        try {
-            action.run();
-        } finally {
-            lock.unlock();
-        }
     }
 }

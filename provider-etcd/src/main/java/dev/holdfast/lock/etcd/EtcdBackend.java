@@ -44,9 +44,9 @@ final class EtcdBackend implements LockBackend, QueueNext, RenewTogether, Inspec
     }
 
     /** Probes the cluster and returns the backend. Closes the connections if that fails. */
-    static EtcdBackend open(Connections connections, EtcdSettings settings, TimeSource time) throws BackendException {
-        return Backends.open(settings.servers(), connections::close, () -> {
-            RequestRunner requests = new RequestRunner(connections, time, settings.operationTimeout());
+    static EtcdBackend open(MemberSelector members, EtcdSettings settings, TimeSource time) throws BackendException {
+        return Backends.open(settings.servers(), members::close, () -> {
+            RequestRunner requests = new RequestRunner(members, time, settings.operationTimeout());
             EtcdNames names = new EtcdNames(settings.prefix(), settings.namespace());
             return new EtcdBackend(requests, names, EtcdProbe.open(requests, names, settings, time), settings, time);
         });

@@ -216,6 +216,9 @@ final class EtcdErrors {
     }
 
     private static String describe(Status status, Throwable thrown) {
+        if (status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
+            return NO_RESPONSE;
+        }
         String text = status.getDescription() == null
                 ? status.getCode() + (thrown.getMessage() == null ? "" : ": " + thrown.getMessage())
                 : status.getDescription();

@@ -66,9 +66,9 @@ public final class EtcdLockProvider implements LockProvider {
     public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
         EtcdSettings settings = client == null ? EtcdSettings.read(options) : EtcdSettings.readForSharedClient(options);
         try {
-            Connections connections =
-                    client == null ? new ConnectionPool(settings, time) : new SharedConnection(client, time);
-            return EtcdBackend.open(connections, settings, time);
+            MemberSelector members =
+                    client == null ? new FailoverSelector(settings, time) : new SharedClientSelector(client, time);
+            return EtcdBackend.open(members, settings, time);
         } catch (BackendException | RuntimeException | LinkageError e) {
             LinkageError error = EtcdErrors.linkageError(e);
             if (error == null) {

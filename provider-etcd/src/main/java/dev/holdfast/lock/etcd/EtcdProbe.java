@@ -62,7 +62,7 @@ final class EtcdProbe {
         guarantees.requireSupportedVersion();
         probe.lookout.opened(guarantees.observed());
         probe.opened = true;
-        requests.connections().onReconnect(probe.lookout::again);
+        requests.members().onReconnect(probe.lookout::again);
         probe.lookout.probePeriodically();
         return probe;
     }
@@ -165,12 +165,12 @@ final class EtcdProbe {
         var list = requests.call("a member list request", deadline, EtcdProbe::listMembers);
         List<Member> members = list.value().map(MemberListResponse::getMembers).orElse(List.of());
         List<String> configured =
-                requests.connections().targets().stream().distinct().toList();
+                requests.members().targets().stream().distinct().toList();
         List<String> targets = !configured.isEmpty()
                 ? configured
                 : members.stream()
                         .flatMap(member -> member.getClientURIs().stream())
-                        .map(uri -> Connections.target(uri.getAuthority()))
+                        .map(uri -> MemberSelector.target(uri.getAuthority()))
                         .distinct()
                         .toList();
         Map<String, CompletableFuture<?>> statuses = readVersions(list, targets, deadline);
@@ -232,7 +232,10 @@ final class EtcdProbe {
 
     /** Reads and records one member's version. A change triggers a probe, since the current one may have ended. */
     private CompletableFuture<StatusResponse> readStatus(Client client, String target) {
-        return RequestRunner.send(client, c -> c.getMaintenanceClient().statusMember(target))
+        return RequestRunner.send(
+                        client,
+                        c -> MemberChannel.withStatusTarget(
+                                target, () -> c.getMaintenanceClient().statusMember(target)))
                 .whenComplete((status, failure) -> {
                     boolean changed = failure == null
                             ? versions.put(target, EtcdVersion.parse(status.getVersion()))
@@ -244,9 +247,9 @@ final class EtcdProbe {
     }
 
     /** Fails the probe if the connected member did not respond, because its remembered version may be outdated. */
-    private void requireStatus(Connection connection, Map<String, CompletableFuture<?>> statuses, long deadline)
+    private void requireStatus(MemberConnection connection, Map<String, CompletableFuture<?>> statuses, long deadline)
             throws BackendException, InterruptedException {
-        CompletableFuture<?> status = statuses.get(Connections.target(connection.member()));
+        CompletableFuture<?> status = statuses.get(MemberSelector.target(connection.member()));
         if (status == null
                 || !time.await(status, deadline)
                 || !status.handle((ok, e) -> e == null || EtcdErrors.classify(e).kind() == Kind.REFUSED)

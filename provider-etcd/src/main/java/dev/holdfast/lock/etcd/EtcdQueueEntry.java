@@ -6,9 +6,9 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Backoff;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.WaiterLimit;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Waits for a queued contender's turn. Delete events normally show when the last predecessor is gone. The entry also
@@ -20,33 +20,33 @@ final class EtcdQueueEntry implements AcquireResult.Place {
     /** A watch can stall without an error, so the queue is read at least this often. */
     private static final long MAX_POLL_INTERVAL = Duration.ofSeconds(2).toNanos();
 
-    /** The time that a request gets if it is sent close to the end of the wait. */
-    private static final long GRACE = Duration.ofMillis(120).toNanos();
-
     private static final Backoff WATCH_BACKOFF = new Backoff(Duration.ofMillis(25), Duration.ofMillis(400));
 
-    private final ContenderQueue queue;
-    private final DeleteWatcher watcher;
-    private final RequestRunner requests;
+    /**
+     * The components that all entries of a client share.
+     *
+     * @param grants limits the entries that are first in their queues, which need not wait behind the {@code polls}
+     */
+    record Context(
+            ContenderQueue queue,
+            DeleteWatcher watcher,
+            RequestRunner requests,
+            WaiterLimit polls,
+            WaiterLimit grants,
+            TimeSource time) {}
+
+    private final Context context;
     private final TimeSource time;
     private final AcquireAttempt attempt;
     private final Contender contender;
     private final Predecessors predecessors;
+    private final AcquireResult stillQueued = new AcquireResult.Queued(this);
     private final long pollInterval;
     private long lastResponseAt;
 
-    EtcdQueueEntry(
-            ContenderQueue queue,
-            DeleteWatcher watcher,
-            RequestRunner requests,
-            TimeSource time,
-            AcquireAttempt attempt,
-            Contender contender,
-            Predecessors predecessors) {
-        this.queue = queue;
-        this.watcher = watcher;
-        this.requests = requests;
-        this.time = time;
+    EtcdQueueEntry(Context context, AcquireAttempt attempt, Contender contender, Predecessors predecessors) {
+        this.context = context;
+        this.time = context.time();
         this.attempt = attempt;
         this.contender = contender;
         this.predecessors = predecessors;
@@ -56,83 +56,102 @@ final class EtcdQueueEntry implements AcquireResult.Place {
 
     @Override
     public AcquireResult await(long deadline) throws BackendException, InterruptedException {
-        contender.clearUnattended();
-        boolean stillQueued = false;
+        contender.endIdle();
+        boolean queued = false;
         try {
             AcquireResult result = awaitTurn(deadline);
-            stillQueued = result == null;
-            return result == null ? new AcquireResult.Queued(this) : result;
+            queued = result instanceof AcquireResult.Queued;
+            return result;
         } finally {
-            contender.markUnattended();
-            if (!stillQueued) {
-                watcher.unsubscribe(contender.lock(), predecessors);
+            contender.markIdle();
+            if (!queued) {
+                context.watcher().unsubscribe(contender.lock(), predecessors);
             }
         }
     }
 
-    /** Returns null if the wait ends with the contender still in the queue. */
-    private @Nullable AcquireResult awaitTurn(long deadline) throws BackendException, InterruptedException {
+    private AcquireResult awaitTurn(long deadline) throws BackendException, InterruptedException {
         CompletableFuture<Void> cancelled = new CompletableFuture<>();
         attempt.onCancel(() -> cancelled.complete(null));
         int watchFailures = 0;
-        while (true) {
-            if (predecessors.state() != Predecessors.State.FIRST) {
-                watcher.subscribe(contender.lock(), requests.connections().current(), predecessors);
+        while (awaitReasonToCheck(deadline, cancelled)) {
+            boolean watchEnded = predecessors.state() == Predecessors.State.WATCH_ENDED;
+            AcquireResult result = checkTurnWithinLimit(deadline, cancelled);
+            if (!(result instanceof AcquireResult.Queued) || Deadlines.hasPassed(time, deadline)) {
+                return result;
             }
-            long extendAt =
-                    contender.leaseConfirmedAt() + contender.leaseLength().toNanos() / 3;
-            long pollAt = Deadlines.earlier(extendAt, lastResponseAt + pollInterval);
-            boolean woken = time.awaitAny(Deadlines.earlier(pollAt, deadline), predecessors.wakeUp(), cancelled);
-            if (cancelled.isDone() || (!woken && Deadlines.hasPassed(time, deadline))) {
-                return null;
-            }
-            Predecessors.State state = predecessors.state();
-            try {
-                AcquireResult result = checkTurn(state, deadline);
-                if (result != null) {
-                    return result;
-                }
-            } catch (BackendException e) {
-                long maxSilence = Math.max(requests.operationTimeout(), pollInterval + 2 * GRACE);
-                if (Deadlines.waitEndsAsBusy(time, e, deadline, lastResponseAt, maxSilence)) {
-                    return null;
-                }
-                throw e;
-            }
-            watchFailures = state == Predecessors.State.WATCH_ENDED ? watchFailures + 1 : 0;
-            if (watchFailures > 0) {
+            watchFailures = watchEnded ? watchFailures + 1 : 0;
+            if (watchEnded) {
                 long retryAt = time.nanoTime() + WATCH_BACKOFF.delayNanos(watchFailures);
                 if (time.await(cancelled, Deadlines.earlier(retryAt, deadline))
                         || Deadlines.hasPassed(time, deadline)) {
-                    return null;
+                    break;
                 }
+            }
+        }
+        return stillQueued;
+    }
+
+    /** Waits for an event or for the next poll. Returns false if the wait has ended. */
+    private boolean awaitReasonToCheck(long deadline, CompletableFuture<Void> cancelled)
+            throws BackendException, InterruptedException {
+        if (predecessors.state() != Predecessors.State.FIRST) {
+            context.watcher()
+                    .subscribe(contender.lock(), context.requests().members().current(), predecessors);
+        }
+        long extendAt = contender.leaseConfirmedAt() + contender.leaseLength().toNanos() / 3;
+        long pollAt = Deadlines.earlier(extendAt, lastResponseAt + pollInterval);
+        boolean woken = time.awaitAny(Deadlines.earlier(pollAt, deadline), predecessors.wakeUp(), cancelled);
+        return !cancelled.isDone() && (woken || !Deadlines.hasPassed(time, deadline));
+    }
+
+    /** Checks the turn once the limit allows it, and treats a check that the deadline cut short as still queued. */
+    private AcquireResult checkTurnWithinLimit(long deadline, CompletableFuture<Void> cancelled)
+            throws BackendException, InterruptedException {
+        long timeout = context.requests().operationTimeout();
+        WaiterLimit limit = predecessors.state() == Predecessors.State.FIRST ? context.grants() : context.polls();
+        boolean permitted = limit.acquire(deadline, cancelled);
+        try {
+            if (!permitted) {
+                throw new BackendException(
+                        BackendException.Kind.UNAVAILABLE,
+                        "The etcd queue could not be read in time, because other waiters' requests were outstanding",
+                        null);
+            }
+            return checkTurn(Deadlines.forQueueRequest(time, deadline, timeout));
+        } catch (BackendException e) {
+            long maxSilence = Math.max(timeout, pollInterval + 2 * Deadlines.QUEUE_GRACE_NANOS);
+            if ((!permitted && cancelled.isDone())
+                    || Deadlines.waitEndsAsBusy(time, e, deadline, lastResponseAt, maxSilence)) {
+                return stillQueued;
+            }
+            throw e;
+        } finally {
+            if (permitted) {
+                limit.release();
             }
         }
     }
 
-    /** Returns a grant, busy if the contender has lost its position, or null if it still has predecessors. */
-    private @Nullable AcquireResult checkTurn(Predecessors.State state, long waitDeadline)
-            throws BackendException, InterruptedException {
-        long now = time.nanoTime();
-        long deadline = now + Math.min(requests.operationTimeout(), Math.max(waitDeadline - now, GRACE));
-        if (state != Predecessors.State.FIRST) {
-            QueueView view = queue.poll(contender, deadline);
+    /** Returns a grant, queued if the contender still has predecessors, or busy if it has lost its position. */
+    private AcquireResult checkTurn(long deadline) throws BackendException, InterruptedException {
+        if (predecessors.state() != Predecessors.State.FIRST) {
+            QueueView view = context.queue().poll(contender, deadline);
             lastResponseAt = time.nanoTime();
             if (view.isGone()) {
                 return ContenderQueue.BUSY;
             }
             if (!view.isFirst()) {
                 predecessors.update(view);
-                return null;
+                return stillQueued;
             }
         }
-        AcquireResult granted = queue.grant(attempt, contender, Freshness.of(attempt), false, deadline);
-        return granted == null ? ContenderQueue.BUSY : granted;
+        return context.queue().grant(attempt, contender, Freshness.of(attempt), false, deadline);
     }
 
     @Override
     public void leave(long deadline) throws BackendException, InterruptedException {
-        watcher.unsubscribe(contender.lock(), predecessors);
-        queue.leave(contender, deadline);
+        context.watcher().unsubscribe(contender.lock(), predecessors);
+        context.queue().leave(contender, deadline);
     }
 }

@@ -55,10 +55,10 @@ final class EtcdRenewer {
                 renewals.stream().map(renewal -> renewal.result).toList());
         List<CompletableFuture<Void>> rounds = new ArrayList<>();
         try {
-            for (int membersLeft = requests.connections().size();
+            for (int membersLeft = requests.members().size();
                     membersLeft > 0 && !allDecided.isDone() && !Deadlines.hasPassed(time, deadline);
                     membersLeft--) {
-                Connection connection = requests.connections().current();
+                MemberConnection connection = requests.members().current();
                 long sentAt = time.nanoTime();
                 CompletableFuture<Void> round = sendUndecided(connection, renewals, sentAt);
                 rounds.add(round);
@@ -77,7 +77,7 @@ final class EtcdRenewer {
         return renewals.stream().map(Renewal::state).toList();
     }
 
-    private CompletableFuture<Void> sendUndecided(Connection connection, List<Renewal> renewals, long sentAt) {
+    private CompletableFuture<Void> sendUndecided(MemberConnection connection, List<Renewal> renewals, long sentAt) {
         List<CompletableFuture<?>> sent = new ArrayList<>();
         var byLeaseLength = renewals.stream()
                 .filter(renewal -> !renewal.result.isDone())
@@ -92,7 +92,8 @@ final class EtcdRenewer {
         return CompletableFuture.allOf(sent.toArray(CompletableFuture<?>[]::new));
     }
 
-    private void sendBatch(Connection connection, List<Renewal> batch, long sentAt, List<CompletableFuture<?>> sent) {
+    private void sendBatch(
+            MemberConnection connection, List<Renewal> batch, long sentAt, List<CompletableFuture<?>> sent) {
         List<Contender> contenders =
                 batch.stream().map(renewal -> renewal.hold.contender()).toList();
         var keys = RequestRunner.send(connection.client(), client -> QueueRequests.readKeys(client, contenders));

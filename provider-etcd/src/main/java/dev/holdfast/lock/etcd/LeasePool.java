@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Reuse saves a commit per acquisition. A lease returns to the pool only when no request of its previous acquisition
  * can still be in flight. A lease therefore carries one acquisition at a time, and revoking it affects no other.
+ *
+ * <p>Sharing one lease among held locks would save keep-alives, but a revocation could then not undo one acquire, and a
+ * lock whose release failed would never expire.
  */
 final class LeasePool {
     /** Each concurrent caller needs a lease, and a batch of releases returns many at once. */
@@ -63,7 +66,7 @@ final class LeasePool {
     }
 
     /** Grants a lease, and sends another request in the same round trip. */
-    <T> Granted<T> grant(Duration length, long deadline, Function<Connection, CompletableFuture<T>> alongside)
+    <T> Granted<T> grant(Duration length, long deadline, Function<MemberConnection, CompletableFuture<T>> alongside)
             throws BackendException, InterruptedException {
         List<CompletableFuture<LeaseGrantResponse>> grants = new ArrayList<>(1);
         long usedId = 0;
@@ -113,11 +116,11 @@ final class LeasePool {
             idleCount.decrementAndGet();
             revokeInBackground(longestIdle.id());
         }
-        if (idleCount.incrementAndGet() > MAX_IDLE) {
-            idleCount.decrementAndGet();
+        if (idleCount.get() >= MAX_IDLE) {
             revokeInBackground(lease.id());
         } else {
             idle.push(lease);
+            idleCount.incrementAndGet();
         }
     }
 

@@ -19,6 +19,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A marker expires at the time at which the queue key should expire. It therefore needs no cleanup, and does not
  * slow down the takeover from a dead holder. This class is thread-safe, and no method blocks.
+ *
+ * <p>A marker without a lease would double the takeover time, need a sweeper, and fail the first {@code tryAcquire}
+ * however long ago the holder died. Moving the queue key itself would not do either: undoing an acquire needs one known
+ * lease per key, and revoking that lease from outside would free the lock at once.
  */
 final class LockDelay {
     private final boolean enabled;

@@ -1,12 +1,12 @@
 package dev.holdfast.lock.etcd;
 
+import dev.holdfast.lock.spi.support.Mutex;
 import io.etcd.jetcd.ByteSequence;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +33,7 @@ final class Predecessors {
     static final long NOT_WATCHING = Long.MAX_VALUE;
 
     private final ByteSequence ownKey;
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex lock = new Mutex();
 
     // Guarded by the lock.
     private @Nullable QueueView lastRead;
@@ -93,22 +93,12 @@ final class Predecessors {
     }
 
     State state() {
-        lock.lock();
-        try {
-            return computeState();
-        } finally {
-            lock.unlock();
-        }
+        return lock.get(this::computeState);
     }
 
     /** Returns a future that completes when the state is no longer {@link State#WAITING}. */
     CompletableFuture<Void> wakeUp() {
-        lock.lock();
-        try {
-            return wakeUp;
-        } finally {
-            lock.unlock();
-        }
+        return lock.get(() -> wakeUp);
     }
 
     private void apply(Deletion deletion) {
@@ -126,6 +116,10 @@ final class Predecessors {
             } else if (wakeUp.isDone()) {
                 wakeUp = new CompletableFuture<>();
             }
+        } catch (RuntimeException | Error e) {
+            // Half of a change could make the contender appear to be first.
+            lastRead = null;
+            throw e;
         } finally {
             lock.unlock();
         }

@@ -45,7 +45,7 @@ final class QueueRequests {
      * @param markerLease the lease for the contender's marker; null if the contender has no marker
      */
     static CompletableFuture<QueueView> enqueue(
-            Connection connection, Contender contender, @Nullable MarkerLease markerLease) {
+            MemberConnection connection, Contender contender, @Nullable MarkerLease markerLease) {
         // A leftover marker must not get a new queue key: a contender that queued in between would wait for the marker
         // while this contender waits for that one.
         List<Cmp> absent =
@@ -58,13 +58,13 @@ final class QueueRequests {
      * or a lease is gone. A repeated request finds the next contender's key.
      */
     static CompletableFuture<QueueView> releaseAndEnqueue(
-            Connection connection, Contender holder, Contender next, @Nullable MarkerLease markerLease) {
+            MemberConnection connection, Contender holder, Contender next, @Nullable MarkerLease markerLease) {
         List<Cmp> held = List.of(createdAt(holder.key(), holder.token()));
         return enqueueIf(connection, held, holder.storedKeys(), next, markerLease);
     }
 
     private static CompletableFuture<QueueView> enqueueIf(
-            Connection connection,
+            MemberConnection connection,
             List<Cmp> conditions,
             List<ByteSequence> keysToDelete,
             Contender contender,
@@ -94,7 +94,7 @@ final class QueueRequests {
     }
 
     private static CompletableFuture<QueueView> viewAfterEnqueue(
-            Connection connection, Contender contender, Transaction.Result result) {
+            MemberConnection connection, Contender contender, Transaction.Result result) {
         GetResponse read = result.reads().get(0);
         if (result.succeeded()) {
             return CompletableFuture.completedFuture(
@@ -107,7 +107,7 @@ final class QueueRequests {
     }
 
     /** Reads the contender's own key and its predecessors. */
-    static CompletableFuture<QueueView> readQueue(Connection connection, Contender contender, long token) {
+    static CompletableFuture<QueueView> readQueue(MemberConnection connection, Contender contender, long token) {
         LockKeys lock = contender.lock();
         GetOption earlier = range(lock)
                 .withLimit(MAX_LISTED)
@@ -135,7 +135,7 @@ final class QueueRequests {
     }
 
     /** Reads whether the lock has any queue key or marker. */
-    static CompletableFuture<Boolean> isBusy(Connection connection, LockKeys lock) {
+    static CompletableFuture<Boolean> isBusy(MemberConnection connection, LockKeys lock) {
         return read(
                         connection,
                         lock,
@@ -143,7 +143,7 @@ final class QueueRequests {
                 .thenApply(result -> !result.reads().get(0).getKvs().isEmpty());
     }
 
-    private static CompletableFuture<Transaction.Result> read(Connection connection, LockKeys lock, Op... reads) {
+    private static CompletableFuture<Transaction.Result> read(MemberConnection connection, LockKeys lock, Op... reads) {
         return connection.transactions().commit(new Transaction(lock, List.of(), List.of(reads), List.of()));
     }
 
@@ -245,7 +245,7 @@ final class QueueRequests {
      * outcome of the comparison.
      */
     static CompletableFuture<Boolean> deleteIfCreatedAt(
-            Connection connection,
+            MemberConnection connection,
             LockKeys lock,
             ByteSequence key,
             long revision,

@@ -3,6 +3,7 @@ package dev.holdfast.lock.etcd;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Offload;
 import io.etcd.jetcd.Client;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A request may therefore be executed several times, and late. All requests of this provider are idempotent except
  * lease grants, whose surplus leases are revoked.
+ *
+ * <p>Retries are left to the engine, which bounds the work of one call.
  */
 final class RequestRunner {
     private static final EtcdErrors.Failure TIMED_OUT =
@@ -35,14 +38,14 @@ final class RequestRunner {
     /** How long closing waits for background requests. */
     private static final long CLOSE_TIMEOUT = Duration.ofMillis(200).toNanos();
 
-    private final Connections connections;
+    private final MemberSelector members;
     private final TimeSource time;
     private final long operationTimeout;
     private final Map<Object, CompletableFuture<?>> background = new ConcurrentHashMap<>();
 
     /** @param operationTimeout the time limit of one request, in nanoseconds */
-    RequestRunner(Connections connections, TimeSource time, long operationTimeout) {
-        this.connections = connections;
+    RequestRunner(MemberSelector members, TimeSource time, long operationTimeout) {
+        this.members = members;
         this.time = time;
         this.operationTimeout = operationTimeout;
     }
@@ -54,10 +57,10 @@ final class RequestRunner {
      * @param duplicated whether another member also received the request and may have executed it, or may still
      * @param connection the connection that delivered the response
      */
-    record Response<T>(T value, long sentAt, boolean duplicated, Connection connection) {}
+    record Response<T>(T value, long sentAt, boolean duplicated, MemberConnection connection) {}
 
     /** A request to one member. */
-    private record Attempt<T>(Connection connection, long sentAt, CompletableFuture<T> response) {
+    private record MemberRequest<T>(MemberConnection connection, long sentAt, CompletableFuture<T> response) {
         /** Returns why this attempt did not provide the first response. */
         EtcdErrors.Failure failure() {
             return response.<EtcdErrors.Failure>handle(
@@ -77,23 +80,25 @@ final class RequestRunner {
     }
 
     /** Runs a request that needs the whole connection. */
-    <T> Response<T> callOn(String description, long deadline, Function<Connection, CompletableFuture<T>> request)
+    <T> Response<T> callOn(String description, long deadline, Function<MemberConnection, CompletableFuture<T>> request)
             throws BackendException, InterruptedException {
         CompletableFuture<Integer> winner = new CompletableFuture<>();
-        List<Attempt<T>> attempts = new ArrayList<>(1);
-        for (int membersLeft = connections.size(); membersLeft > 0 && !winner.isDone(); membersLeft--) {
-            Connection connection = connections.current();
+        List<MemberRequest<T>> attempts = new ArrayList<>(1);
+        for (int membersLeft = members.size(); membersLeft > 0 && !winner.isDone(); membersLeft--) {
+            MemberConnection connection = members.current();
             long sentAt = time.nanoTime();
             if (!attempts.isEmpty() && sentAt - deadline >= 0) {
                 break;
             }
             int index = attempts.size();
-            CompletableFuture<T> response = send(connection.client(), client -> request.apply(connection));
-            Attempt<T> attempt = new Attempt<>(connection, sentAt, response.whenComplete((value, failure) -> {
-                if (failure == null || EtcdErrors.classify(failure).kind() == Kind.REFUSED) {
-                    winner.complete(index);
-                }
-            }));
+            CompletableFuture<T> response =
+                    Offload.get(time, () -> send(connection.client(), client -> request.apply(connection)));
+            MemberRequest<T> attempt =
+                    new MemberRequest<>(connection, sentAt, response.whenComplete((value, failure) -> {
+                        if (failure == null || EtcdErrors.classify(failure).kind() == Kind.REFUSED) {
+                            winner.complete(index);
+                        }
+                    }));
             attempts.add(attempt);
             if (!time.awaitAny(hedgeAt(sentAt, deadline, membersLeft), winner, attempt.response())) {
                 onSlowResponse(connection, sentAt, attempt.response());
@@ -105,12 +110,12 @@ final class RequestRunner {
         time.awaitAny(
                 deadline,
                 winner,
-                allDone(attempts.stream().map(Attempt::response).toList()));
+                allDone(attempts.stream().map(MemberRequest::response).toList()));
         return result(description, winner.getNow(-1), attempts);
     }
 
     /** @param winner the index of the attempt that got the first response, or -1 */
-    private static <T> Response<T> result(String description, int winner, List<Attempt<T>> attempts)
+    private static <T> Response<T> result(String description, int winner, List<MemberRequest<T>> attempts)
             throws BackendException {
         boolean mayHaveExecuted = false;
         Map<String, String> failuresByMember = new TreeMap<>();
@@ -126,7 +131,7 @@ final class RequestRunner {
         if (winner < 0) {
             throw EtcdErrors.allMembersFailed(description, mayHaveExecuted, failuresByMember, cause);
         }
-        Attempt<T> first = attempts.get(winner);
+        MemberRequest<T> first = attempts.get(winner);
         try {
             return new Response<>(first.response().join(), first.sentAt(), mayHaveExecuted, first.connection());
         } catch (CompletionException e) {
@@ -141,14 +146,16 @@ final class RequestRunner {
     void sendInBackground(Function<Client, CompletableFuture<?>> request) {
         Client client;
         try {
-            client = connections.current().client();
+            client = members.current().client();
         } catch (BackendException closed) {
             return;
         }
-        CompletableFuture<?> response = send(client, c -> request.apply(c).thenApply(value -> true));
-        Object id = new Object();
-        background.put(id, response);
-        var unused = response.whenComplete((value, failure) -> background.remove(id));
+        Offload.run(time, () -> {
+            CompletableFuture<?> response = send(client, c -> request.apply(c).thenApply(value -> true));
+            Object id = new Object();
+            background.put(id, response);
+            var unused = response.whenComplete((value, failure) -> background.remove(id));
+        });
     }
 
     /** Sends a request once, and reports every failure through the future. */
@@ -174,11 +181,11 @@ final class RequestRunner {
     }
 
     /** Switches to another member after a failure. */
-    void onFailure(Connection connection, EtcdErrors.Failure failure) {
+    void onFailure(MemberConnection connection, EtcdErrors.Failure failure) {
         if (failure.connectionBroken()) {
-            connections.discard(connection);
+            members.discard(connection);
         } else {
-            connections.avoid(connection);
+            members.avoid(connection);
         }
     }
 
@@ -186,19 +193,19 @@ final class RequestRunner {
      * Switches to another member if this one has not responded for a quarter of the operation timeout. Discards the
      * connection later if the response never arrives.
      */
-    void onSlowResponse(Connection connection, long sentAt, CompletableFuture<?> response) {
+    void onSlowResponse(MemberConnection connection, long sentAt, CompletableFuture<?> response) {
         if (time.nanoTime() - sentAt >= operationTimeout / 4) {
-            connections.avoid(connection);
+            members.avoid(connection);
         }
         var unused = response.whenComplete((value, failure) -> {
             if (failure != null && EtcdErrors.classify(failure).connectionBroken()) {
-                connections.discard(connection);
+                members.discard(connection);
             }
         });
     }
 
-    Connections connections() {
-        return connections;
+    MemberSelector members() {
+        return members;
     }
 
     /** Returns the time limit of one request, in nanoseconds. */
@@ -213,7 +220,7 @@ final class RequestRunner {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
-            connections.close();
+            members.close();
         }
     }
 }

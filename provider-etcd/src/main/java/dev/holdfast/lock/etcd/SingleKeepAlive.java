@@ -11,6 +11,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /**
  * Sends only the first message of each keep-alive stream. jetcd's {@code keepAliveOnce} repeats its request when it
  * closes the stream and ignores the second response, which would double the servers' work.
+ *
+ * <p>A long-lived stream is no alternative, because jetcd offers one only with its own wall-clock schedule.
  */
 final class SingleKeepAlive implements ClientInterceptor {
     private static final String METHOD = "etcdserverpb.Lease/LeaseKeepAlive";

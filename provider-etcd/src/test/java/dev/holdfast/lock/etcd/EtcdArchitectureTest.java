@@ -10,7 +10,7 @@ class EtcdArchitectureTest {
     @Test
     void rules() {
         // jetcd's API exposes gRPC and Netty types.
-        HoldfastRules.provider(EtcdLockProvider.class, "io.etcd.jetcd..", "io.grpc..", "io.netty.handler.ssl..")
+        HoldfastRules.provider(EtcdLockProvider.class, "io.etcd.jetcd..", "io.grpc..", "io.netty..")
                 .withVendorTypesIn(Set.of("EtcdLockProvider.on"), "io.etcd.jetcd..", "io.grpc..", "io.netty..")
                 .check(15);
     }

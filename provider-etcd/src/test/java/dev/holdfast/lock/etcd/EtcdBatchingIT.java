@@ -32,17 +32,18 @@ class EtcdBatchingIT extends SingleMemberFixture {
     private final List<Long> leases = new ArrayList<>();
     private boolean onSharedServer;
     private LinkRoute route;
-    private Connection connection;
+    private MemberConnection connection;
 
     private void connect(TestCluster to) {
         onSharedServer = to.equals(server);
         route = clients.route(to.nodes());
         Client client = Client.builder()
-                .target(Connections.target(LockOptions.show(route.links().get(0).address())))
+                .target(MemberSelector.target(
+                        LockOptions.show(route.links().get(0).address())))
                 .build();
 
         // No timer runs, so only the end of a transaction sends the next batch.
-        connection = new Connection("etcd", client, new VirtualTime());
+        connection = new MemberConnection("etcd", client, null, new VirtualTime());
     }
 
     @AfterEach

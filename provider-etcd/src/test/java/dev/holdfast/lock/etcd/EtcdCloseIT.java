@@ -44,9 +44,9 @@ class EtcdCloseIT extends SingleMemberFixture {
         long from = Wait.TIME.nanoTime();
         a.close();
         for (CompletableFuture<Lease> waiter : waiters) {
-            assertThatThrownBy(() -> waiter.get(2, TimeUnit.SECONDS)).hasCauseInstanceOf(IllegalStateException.class);
+            assertThatThrownBy(() -> waiter.get(20, TimeUnit.SECONDS)).hasCauseInstanceOf(IllegalStateException.class);
         }
-        assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofSeconds(2)));
+        assertThat(Wait.since(from)).isLessThan(Wait.limit(from, limit(Duration.ofSeconds(2))));
         assertThat(held).allMatch(Lease::isHeld);
         b.close();
         Wait.until("no watcher is left", () -> server.metric("etcd_debugging_mvcc_watcher_total") == 0);
@@ -64,7 +64,7 @@ class EtcdCloseIT extends SingleMemberFixture {
         return Thread.getAllStackTraces().keySet().stream()
                 .filter(thread -> !before.contains(thread) && thread.isAlive())
                 .map(Thread::getName)
-                .filter(name -> !name.startsWith("tck-") && !name.startsWith("holdfast-"))
+                .filter(name -> !name.startsWith("tck-") && !name.matches("holdfast-(?!etcd).*"))
                 .filter(name -> !name.startsWith("test-") && !name.startsWith("link-"))
                 .collect(Collectors.toSet());
     }

@@ -25,7 +25,7 @@ class EtcdFreshnessIT extends SingleMemberFixture {
     private static final Duration AGE = Duration.ofMillis(700);
 
     /** @param releasedAt when the previous holder began its release */
-    private record Handoff(Lease lease, long releasedAt) {
+    private record Grant(Lease lease, long releasedAt) {
         /** Returns the validity from the release, with the drift allowance of rule L3 added back. */
         Duration validity() {
             return Duration.ofNanos(Clients.expiry(lease) - releasedAt)
@@ -36,27 +36,27 @@ class EtcdFreshnessIT extends SingleMemberFixture {
 
     @Test
     void waiterWithARenewedLeaseIsGrantedWithoutAnotherWrite() throws Exception {
-        Handoff handoff = grantAfter(AGE, LockRequest.of("fresh-renewed").lease(LEASE));
+        Grant grant = grantAfter(AGE, LockRequest.of("fresh-renewed").lease(LEASE));
         KeyValue marker = server.markers("fresh-renewed").get(0);
-        assertThat(marker.getModRevision()).isEqualTo(handoff.lease().token());
-        assertThat(handoff.validity())
+        assertThat(marker.getModRevision()).isEqualTo(grant.lease().token());
+        assertThat(grant.validity())
                 .as("the validity counts from the enqueue request")
                 .isLessThan(LEASE.minus(AGE.dividedBy(2)));
     }
 
     @Test
     void waiterWithAFixedLeaseGetsNearlyAllOfIt() throws Exception {
-        Handoff handoff = grantAfter(AGE, LockRequest.of("fresh-fixed").fixedLease(LEASE));
-        assertThat(handoff.validity()).isGreaterThanOrEqualTo(LEASE.minus(LEASE.dividedBy(64)));
+        Grant grant = grantAfter(AGE, LockRequest.of("fresh-fixed").fixedLease(LEASE));
+        assertThat(grant.validity()).isGreaterThanOrEqualTo(LEASE.minus(LEASE.dividedBy(64)));
     }
 
     @Test
     void waiterWithARenewedLeaseGetsAtLeastThreeQuarters() throws Exception {
         // The wait is longer than a quarter of the lease, and ends before the waiter's first poll at a third.
         Duration lease = Duration.ofSeconds(6);
-        Handoff handoff =
+        Grant grant =
                 grantAfter(Duration.ofMillis(1550), LockRequest.of("fresh-old").lease(lease));
-        assertThat(handoff.validity()).isGreaterThanOrEqualTo(lease.minus(lease.dividedBy(4)));
+        assertThat(grant.validity()).isGreaterThanOrEqualTo(lease.minus(lease.dividedBy(4)));
     }
 
     @Test
@@ -66,7 +66,7 @@ class EtcdFreshnessIT extends SingleMemberFixture {
         Wait.pass(AGE);
         long requestedAt = Wait.TIME.nanoTime();
         Lease fixed = client.acquire(LockRequest.of("fresh-reused").fixedLease(LEASE));
-        assertThat(new Handoff(fixed, requestedAt).validity()).isGreaterThanOrEqualTo(LEASE.minus(LEASE.dividedBy(64)));
+        assertThat(new Grant(fixed, requestedAt).validity()).isGreaterThanOrEqualTo(LEASE.minus(LEASE.dividedBy(64)));
     }
 
     @Test
@@ -92,7 +92,7 @@ class EtcdFreshnessIT extends SingleMemberFixture {
                 .sum();
     }
 
-    private Handoff grantAfter(Duration wait, LockRequest request) throws Exception {
+    private Grant grantAfter(Duration wait, LockRequest request) throws Exception {
         Lease first = clients.open(server).acquire(LockRequest.of(request.name()));
         LockClient client = clients.open(server);
         CompletableFuture<Lease> waiter = Background.start(() -> client.acquire(request.waitUpTo(LONG_WAIT)));
@@ -100,6 +100,6 @@ class EtcdFreshnessIT extends SingleMemberFixture {
         Wait.pass(wait);
         long releasedAt = Wait.TIME.nanoTime();
         first.release();
-        return new Handoff(waiter.get(10, TimeUnit.SECONDS), releasedAt);
+        return new Grant(waiter.get(10, TimeUnit.SECONDS), releasedAt);
     }
 }

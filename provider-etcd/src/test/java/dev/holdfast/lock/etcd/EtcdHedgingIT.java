@@ -79,27 +79,27 @@ class EtcdHedgingIT extends SingleMemberFixture {
     }
 
     /** Uses the first client until it is slow or broken, and the second from then on. */
-    private static final class TwoMembers implements Connections {
-        private final Connection second;
-        private volatile Connection current;
+    private static final class TwoMembers implements MemberSelector {
+        private final MemberConnection second;
+        private volatile MemberConnection current;
 
         TwoMembers(Client first, Client second) {
-            this.current = new Connection("first", first, Wait.TIME);
-            this.second = new Connection("second", second, Wait.TIME);
+            this.current = new MemberConnection("first", first, null, Wait.TIME);
+            this.second = new MemberConnection("second", second, null, Wait.TIME);
         }
 
         @Override
-        public Connection current() {
+        public MemberConnection current() {
             return current;
         }
 
         @Override
-        public void avoid(Connection connection) {
+        public void avoid(MemberConnection connection) {
             current = second;
         }
 
         @Override
-        public void discard(Connection connection) {
+        public void discard(MemberConnection connection) {
             current = second;
         }
 

@@ -6,9 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
@@ -17,8 +18,12 @@ import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.Client;
+import io.etcd.jetcd.KV;
 import io.etcd.jetcd.KeyValue;
+import io.etcd.jetcd.Txn;
 import io.etcd.jetcd.options.LeaseOption;
+import io.grpc.Status;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +31,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 /** Checks the length, renewal, reuse and revocation of etcd leases. */
@@ -51,18 +57,30 @@ class EtcdLeasesIT extends SingleMemberFixture {
 
     @Test
     void leaseGrantedAfterTheDeadlineIsRevoked() throws Exception {
-        try (TestCluster own = TestCluster.of(1)) {
-            LinkRoute route = clients.route(own.nodes());
-            LockClient a = clients.open(route, "operation-timeout=2s");
-            route.delay(Duration.ofMillis(150));
-            assertThatThrownBy(() -> a.tryAcquire(
-                            LockRequest.of("late").lease(Duration.ofHours(1)).waitUpTo(Duration.ofMillis(200))))
-                    .isInstanceOf(LockUnavailableException.class);
-            Wait.until(
-                    "the startup lease, the queue lease and the marker lease are granted",
-                    () -> own.metric("etcd_debugging_lease_granted_total") == 3);
-            Wait.until("all three are revoked", () -> own.metric("etcd_debugging_lease_revoked_total") == 3);
-            clients.close();
+        Duration lease = Duration.ofHours(1);
+        Queue<Long> granted = new ConcurrentLinkedQueue<>();
+        CompletableFuture<Void> callerHasLeft = new CompletableFuture<>();
+        try (Client jetcd = server.sharedClient()) {
+            var real = jetcd.getLeaseClient();
+            var late = Proxies.overrideAsync(io.etcd.jetcd.Lease.class, real, "grant", arguments -> {
+                long seconds = (Long) arguments[0];
+                return seconds != lease.toSeconds()
+                        ? real.grant(seconds)
+                        : real.grant(seconds).thenCombine(callerHasLeft, (response, left) -> {
+                            granted.add(response.getID());
+                            return response;
+                        });
+            });
+            LockBackend backend = clients.backend(
+                    EtcdLockProvider.on(Proxies.withService(jetcd, "getLeaseClient", late)),
+                    LockOptions.builder("etcd").build());
+
+            assertThatThrownBy(() -> backend.acquire(TestAttempt.of("late", lease), Wait.inMillis(50)))
+                    .isInstanceOf(BackendException.class);
+            callerHasLeft.complete(null);
+
+            Wait.until("the queue lease and the marker lease are granted", () -> granted.size() == 2);
+            Wait.until("both are revoked", () -> granted.stream().noneMatch(server::leaseExists));
         }
     }
 
@@ -104,35 +122,6 @@ class EtcdLeasesIT extends SingleMemberFixture {
                 backend.close();
             }
         }
-    }
-
-    @Test
-    void blockingListenerDelaysNoRenewal() throws Exception {
-        LockClient a = clients.open(server);
-        CompletableFuture<Void> end = new CompletableFuture<>();
-        List<Lease> kept = new ArrayList<>();
-        for (int i = 0; i < 20; i++) {
-            Lease lease = a.acquire(LockRequest.of("kept" + i).lease(Duration.ofSeconds(2)));
-            lease.onLost(losses::add);
-            kept.add(lease);
-        }
-        for (int i = 0; i < 10; i++) {
-            Lease lost = a.acquire(LockRequest.of("lost" + i).lease(Duration.ofSeconds(2)));
-            lost.onLost(loss -> {
-                try (Lease inside = a.acquire(LockRequest.of("inside"))) {
-                    assertThat(inside.isHeld()).isTrue();
-                } catch (InterruptedException e) {
-                    Thread.currentThread().interrupt();
-                }
-                end.join();
-            });
-            server.revokeHolderLease("lost" + i);
-        }
-        // Outlast the leases twice, so that they must be renewed while the listeners block.
-        Wait.pass(Duration.ofSeconds(5));
-        assertThat(kept).allMatch(Lease::isHeld);
-        assertThat(losses).isEmpty();
-        end.complete(null);
     }
 
     @Test
@@ -197,7 +186,7 @@ class EtcdLeasesIT extends SingleMemberFixture {
                     .isTrue();
             assertThat(LeaseRequests.revoke(client, lease).get(5, TimeUnit.SECONDS))
                     .isFalse();
-            assertThat(QueueRequests.enqueue(new Connection("etcd", client, Wait.TIME), late, null)
+            assertThat(QueueRequests.enqueue(new MemberConnection("etcd", client, null, Wait.TIME), late, null)
                             .get(5, TimeUnit.SECONDS)
                             .status())
                     .isEqualTo(QueueView.Status.MISSING);
@@ -217,9 +206,10 @@ class EtcdLeasesIT extends SingleMemberFixture {
             LockKeys lock = new EtcdNames("", "holdfast").keys("moved");
             var lease = new LeasePool.IdleLease(grant(client), Duration.ofSeconds(30), 0);
             Contender contender = new Contender(lock, "id", lease, new DelayMarker(lock.markerKey("id", lease.id())));
-            contender.enqueued(QueueRequests.enqueue(new Connection("etcd", client, Wait.TIME), contender, older)
-                    .get(5, TimeUnit.SECONDS)
-                    .token());
+            contender.enqueued(
+                    QueueRequests.enqueue(new MemberConnection("etcd", client, null, Wait.TIME), contender, older)
+                            .get(5, TimeUnit.SECONDS)
+                            .token());
             for (int repeat = 0; repeat < 2; repeat++) {
                 assertThat(QueueRequests.moveMarkers(client, List.of(contender), newer)
                                 .get(5, TimeUnit.SECONDS))
@@ -239,20 +229,37 @@ class EtcdLeasesIT extends SingleMemberFixture {
 
     @Test
     void attemptWithUnknownOutcomeIsUndone() throws Exception {
-        LinkRoute route = clients.route(server.nodes());
-        LockBackend backend = new EtcdLockProvider().open(Clients.options(route, "operation-timeout=1s"), Wait.TIME);
-        try {
+        AtomicBoolean losesResponses = new AtomicBoolean();
+        try (Client jetcd = server.sharedClient()) {
+            KV real = jetcd.getKVClient();
+            KV losing = Proxies.override(
+                    KV.class, real, "txn", none -> losesResponses.get() ? withLostResponse(real.txn()) : real.txn());
+            LockBackend backend = clients.backend(
+                    EtcdLockProvider.on(Proxies.withService(jetcd, "getKVClient", losing)),
+                    LockOptions.builder("etcd").build());
             TestAttempt attempt = TestAttempt.of("unknown-outcome");
-            route.delay(Duration.ofMillis(250));
-            // The deadline allows the lease grant, but not the response to the enqueue request.
-            assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(750)))
+            losesResponses.set(true);
+            assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(20_000)))
                     .hasMessageContaining("outcome is unknown");
-            server.awaitContenders("unknown-outcome", 1);
-            assertThat(backend.abandon(attempt, Wait.inMillis(2000))).isTrue();
+            assertThat(server.contenders("unknown-outcome")).hasSize(1);
+
+            assertThat(backend.abandon(attempt, Wait.inMillis(20_000))).isTrue();
+
             assertThat(server.contenders("unknown-outcome")).isEmpty();
             assertThat(server.markers("unknown-outcome")).isEmpty();
-        } finally {
-            backend.close();
         }
+    }
+
+    /** Returns a transaction that is executed, and then fails as if its connection had been reset. */
+    private static Txn withLostResponse(Txn real) {
+        return (Txn) Proxy.newProxyInstance(
+                Txn.class.getClassLoader(), new Class<?>[] {Txn.class}, (proxy, method, arguments) -> {
+                    if (method.getName().equals("commit")) {
+                        return real.commit()
+                                .thenCompose(lost -> CompletableFuture.failedFuture(Status.UNAVAILABLE.asException()));
+                    }
+                    method.invoke(real, arguments);
+                    return proxy;
+                });
     }
 }

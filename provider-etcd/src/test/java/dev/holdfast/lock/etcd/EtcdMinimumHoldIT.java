@@ -6,14 +6,17 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.spi.Hold;
+import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import io.etcd.jetcd.KeyValue;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that the server's lease covers {@code holdAtLeast} from the grant, even if the lease is older than that. */
 class EtcdMinimumHoldIT extends SingleMemberFixture {
@@ -41,7 +44,7 @@ class EtcdMinimumHoldIT extends SingleMemberFixture {
         Wait.pass(AGE);
         long releasedAt = Wait.TIME.nanoTime();
         first.release();
-        assertLeaseStartsAfter(releasedAt, waiter.get(5, TimeUnit.SECONDS));
+        assertLeaseStartsAfter(releasedAt, awaitGrant(waiter, Duration.ofSeconds(5)));
     }
 
     @Test
@@ -56,6 +59,31 @@ class EtcdMinimumHoldIT extends SingleMemberFixture {
         try (Lease next = other.acquire(LockRequest.of("minimum-closed").waitUpTo(LONG_WAIT))) {
             assertThat(Wait.since(from)).as("time until %s", next).isGreaterThanOrEqualTo(remaining);
         }
+    }
+
+    /** A closing client leaves the lock of a running body like this, also if it could not shorten the lease. */
+    @ParameterizedTest(name = "shortened: {0}")
+    @ValueSource(booleans = {true, false})
+    void closingRevokesNoLeaseOfARenewedLock(boolean shortened) throws Exception {
+        String name = "minimum-left-" + shortened;
+        LockBackend backend = clients.backend(new EtcdLockProvider(), server.options(""));
+        Hold idle = Clients.granted(backend, TestAttempt.of(name + "-idle", MINIMUM));
+        long idleLease = server.contenders(name + "-idle").get(0).getLease();
+        Hold hold = Clients.granted(backend, TestAttempt.of(name, MINIMUM));
+        idle.release(Wait.inMillis(5000));
+        assertThat(hold.renew(MINIMUM, Wait.inMillis(5000))).isInstanceOf(HoldState.Held.class);
+
+        if (shortened) {
+            assertThat(hold.expireAfter(MINIMUM, Wait.inMillis(5000))).isTrue();
+        }
+        backend.close();
+
+        Wait.until("closing has revoked the idle lease", () -> !server.leaseExists(idleLease));
+        assertThat(server.contenders(name))
+                .extracting(KeyValue::getCreateRevision)
+                .containsExactly(hold.token().orElseThrow());
+        assertThat(server.markers(name)).hasSize(1);
+        server.evictHolder(name);
     }
 
     @Test

@@ -18,11 +18,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Checks holders and waiters while members of a three-member cluster are lost. */
+@Tag("full")
 class EtcdNodeLossIT extends ThreeMemberFixture {
     enum Target {
         CONNECTED,

@@ -16,9 +16,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks holders that are partitioned from a three-member cluster, or whose member is. */
+@Tag("full")
 class EtcdPartitionIT extends ThreeMemberFixture {
     @Test
     void partitionedHolderLosesItsLeaseBeforeTheNextGrant() throws Exception {

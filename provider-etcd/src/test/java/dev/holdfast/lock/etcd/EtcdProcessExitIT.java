@@ -6,8 +6,10 @@ import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("full")
 class EtcdProcessExitIT {
     @Test
     void processExitsWhenMainReturns() throws Exception {

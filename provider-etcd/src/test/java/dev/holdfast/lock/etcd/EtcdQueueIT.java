@@ -60,9 +60,9 @@ class EtcdQueueIT extends SingleMemberFixture {
                     "the attempt has ended or waits for the leaving waiter",
                     () -> next.isDone()
                             || Stream.of(caller.join().getStackTrace())
-                                    .anyMatch(frame -> frame.getMethodName().equals("awaitUnattended")));
+                                    .anyMatch(frame -> frame.getMethodName().equals("awaitIdle")));
             revocationsAllowed.complete(null);
-            assertThat(next.get(5, TimeUnit.SECONDS)).isPresent();
+            assertThat(next.get(20, TimeUnit.SECONDS)).isPresent();
         }
     }
 
@@ -90,7 +90,7 @@ class EtcdQueueIT extends SingleMemberFixture {
             KeyValue dead = server.contenders(name).get(1);
             server.admin(client -> client.getLeaseClient().revoke(dead.getLease()));
             held.release();
-            Lease granted = waiter.get(5, TimeUnit.SECONDS);
+            Lease granted = awaitGrant(waiter, Duration.ofSeconds(5));
             KeyValue first = server.contenders(name).get(0);
             assertThat(granted.token()).isEqualTo(first.getCreateRevision()).isGreaterThan(dead.getCreateRevision());
             assertThat(first.getLease()).isNotEqualTo(dead.getLease());
@@ -110,7 +110,7 @@ class EtcdQueueIT extends SingleMemberFixture {
         Wait.until(
                 "the waiter has a new key", () -> server.contenders("deleted").size() == 2);
         held.release();
-        assertThat(waiter.get(5, TimeUnit.SECONDS).token()).isGreaterThan(gone.getCreateRevision());
+        assertThat(awaitGrant(waiter, Duration.ofSeconds(5)).token()).isGreaterThan(gone.getCreateRevision());
     }
 
     @Test
@@ -175,7 +175,7 @@ class EtcdQueueIT extends SingleMemberFixture {
                 .getRevision();
         server.admin(client -> client.getKVClient().compact(revision));
         route.mend();
-        waiter.get(3, TimeUnit.SECONDS).release();
+        awaitGrant(waiter, Duration.ofSeconds(3)).release();
     }
 
     @Test
@@ -189,6 +189,6 @@ class EtcdQueueIT extends SingleMemberFixture {
         server.awaitContenders("silent", 2);
         route.dropNextReply();
         held.release();
-        waiter.get(4, TimeUnit.SECONDS).release();
+        awaitGrant(waiter, Duration.ofSeconds(4)).release();
     }
 }

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks acquire requests that are repeated, slow or only partly successful. */
@@ -49,6 +50,7 @@ class EtcdRetryIT extends SingleMemberFixture {
     }
 
     @Test
+    @Tag("full")
     void slowMarkerLeaseIsGrantedOnlyOnce() throws Exception {
         AtomicInteger grants = new AtomicInteger();
         try (Client jetcd = server.sharedClient()) {

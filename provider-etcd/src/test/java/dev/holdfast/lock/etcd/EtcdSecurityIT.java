@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.testcontainers.images.builder.Transferable;
@@ -88,6 +89,7 @@ class EtcdSecurityIT {
     }
 
     @Test
+    @Tag("full")
     void supportsTlsAndClientCertificates() throws Exception {
         CertificateAuthority ours = CertificateAuthority.create(dir, "ours");
         CertificateAuthority foreign = CertificateAuthority.create(dir, "foreign");
@@ -124,6 +126,7 @@ class EtcdSecurityIT {
     }
 
     @Test
+    @Tag("full")
     void rejectsAServerCertificateThatIsExpiredOrForAnotherHost() throws Exception {
         CertificateAuthority ours = CertificateAuthority.create(dir, "authority");
         for (Identity wrong :
@@ -137,6 +140,7 @@ class EtcdSecurityIT {
     }
 
     @Test
+    @Tag("full")
     void reportsAnUnusableAddressInTime() throws Exception {
         assertThat(refused(TestCluster.one(), "?tls=true&operation-timeout=1s"))
                 .hasMessageContaining("no TLS connection");

@@ -67,7 +67,7 @@ class EtcdServerStatesIT {
                             CompactOption.builder().withCompactPhysical(true).build()));
             server.admin(admin -> admin.getMaintenanceClient()
                     .defragmentMember(
-                            Connections.target(LockOptions.show(server.node().published()))));
+                            MemberSelector.target(LockOptions.show(server.node().published()))));
             for (var alarm : server.admin(admin -> admin.getMaintenanceClient().listAlarms())
                     .getAlarms()) {
                 server.admin(admin -> admin.getMaintenanceClient().alarmDisarm(alarm));

@@ -1,10 +1,12 @@
 package dev.holdfast.lock.etcd;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.etcd.Predecessors.Deletion;
 import dev.holdfast.lock.etcd.Predecessors.State;
 import io.etcd.jetcd.ByteSequence;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -128,5 +130,16 @@ class PredecessorsTest {
         predecessors.watchStarted(READ_REVISION);
         deleted("a", 61);
         assertThat(predecessors.state()).isEqualTo(State.FIRST);
+    }
+
+    @Test
+    void isNotFirstAfterAnErrorWithinOneRevision() {
+        reads("a");
+        // The missing element stands for an error before the deletion of the contender's own key is recorded.
+        List<Deletion> halfReadable = Arrays.asList(new Deletion(key("a"), 61), null);
+
+        assertThatThrownBy(() -> predecessors.deleted(halfReadable)).isInstanceOf(NullPointerException.class);
+
+        assertThat(predecessors.state()).isNotEqualTo(State.FIRST);
     }
 }

@@ -3,6 +3,7 @@ package dev.holdfast.lock.etcd;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -25,8 +26,17 @@ abstract class SingleMemberFixture {
         return Background.start(() -> client.acquire(LockRequest.of(name).waitUpTo(LONG_WAIT)));
     }
 
-    /** Waits for less than the poll interval, so that the grant must come from a watch event. */
+    /** Returns a tight time limit in the full run, and ten times as much in the gate. */
+    static Duration limit(Duration tight) {
+        return tight.multipliedBy(Profile.current().rounds(10, 1));
+    }
+
+    static Lease awaitGrant(CompletableFuture<Lease> waiter, Duration tightLimit) throws Exception {
+        return waiter.get(limit(tightLimit).toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    /** The full run waits for less than the poll interval, so that the grant must come from a watch event. */
     static Lease awaitGrant(CompletableFuture<Lease> waiter) throws Exception {
-        return waiter.get(1, TimeUnit.SECONDS);
+        return awaitGrant(waiter, Duration.ofSeconds(1));
     }
 }

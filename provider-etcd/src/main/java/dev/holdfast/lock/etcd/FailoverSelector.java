@@ -4,19 +4,22 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.Tls;
+import dev.holdfast.lock.spi.support.Mutex;
+import dev.holdfast.lock.spi.support.Offload;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.ClientBuilder;
 import io.grpc.netty.GrpcSslContexts;
 import io.netty.handler.ssl.SslContext;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.AbstractExecutorService;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -28,10 +31,7 @@ import org.jspecify.annotations.Nullable;
  * the requests until a gRPC ping times out, which takes at least 20 s, and gRPC waits up to two minutes before it
  * retries a member after a long outage. A new client has no such backoff.
  */
-final class ConnectionPool implements Connections {
-    /** The shortest interval that gRPC allows. */
-    private static final Duration PING_INTERVAL = Duration.ofSeconds(10);
-
+final class FailoverSelector implements MemberSelector {
     /** A firewall may silently drop a connection that has been idle for this long. */
     private static final long IDLE_TIMEOUT = Duration.ofMinutes(1).toNanos();
 
@@ -39,27 +39,29 @@ final class ConnectionPool implements Connections {
     private final TimeSource time;
     private final @Nullable SslContext tls;
     private final List<String> targets;
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex lock = new Mutex();
     private volatile Runnable onReconnect = () -> {};
+    /** The connections that are still to be closed. They stay here if a background task cannot be started. */
+    private final Queue<MemberConnection> retired = new ConcurrentLinkedQueue<>();
 
     // Guarded by the lock.
     private int current;
     private boolean closed;
-    private final @Nullable Connection[] connections;
+    private final @Nullable MemberConnection[] connections;
     private final long[] lastUseAt;
     /** The members that have had a connection. */
     private final BitSet connectedBefore = new BitSet();
     /** Whether a connection has broken since the last one was opened. */
     private boolean broken;
 
-    ConnectionPool(EtcdSettings settings, TimeSource time) throws BackendException {
+    FailoverSelector(EtcdSettings settings, TimeSource time) throws BackendException {
         this.settings = settings;
         this.time = time;
         this.tls = tls(settings.tls());
         targets = settings.members().stream()
-                .map(member -> Connections.target(LockOptions.show(member)))
+                .map(member -> MemberSelector.target(LockOptions.show(member)))
                 .toList();
-        connections = new @Nullable Connection[targets.size()];
+        connections = new @Nullable MemberConnection[targets.size()];
         lastUseAt = new long[targets.size()];
         // Spread clients over the members.
         current = ThreadLocalRandom.current().nextInt(targets.size());
@@ -81,65 +83,70 @@ final class ConnectionPool implements Connections {
     }
 
     @Override
-    public Connection current() throws BackendException {
-        Runnable reconnected = () -> {};
-        Connection connection;
-        Connection idle = null;
-        lock.lock();
-        try {
-            if (closed) {
-                throw new BackendException(BackendException.Kind.UNAVAILABLE, "The etcd connections are closed", null);
-            }
-            long now = time.nanoTime();
-            connection = connections[current];
-            if (connection != null && now - lastUseAt[current] > IDLE_TIMEOUT) {
-                idle = connection;
-                connection = null;
-            }
-            lastUseAt[current] = now;
-            if (connection == null) {
-                connection = new Connection(
-                        LockOptions.show(settings.members().get(current)), connect(targets.get(current)), time);
-                connections[current] = connection;
-                // A slow response is no sign of a restart, and every probe covers all members. The first connection
-                // to another member therefore does not hold up grants.
-                if (broken || connectedBefore.get(current)) {
-                    reconnected = onReconnect;
-                }
-                broken = false;
-                connectedBefore.set(current);
-            }
-        } finally {
-            lock.unlock();
+    public MemberConnection current() throws BackendException {
+        Optional<MemberConnection> connection = lock.get(this::usable);
+        if (connection.isEmpty()) {
+            connection = Offload.get(time, () -> lock.get(() -> usable().or(this::reconnect)));
+            closeRetiredInBackground();
         }
-        if (idle != null) {
-            time.execute(idle.client()::close);
-        }
-        reconnected.run();
-        return connection;
+        return connection.orElseThrow(
+                () -> new BackendException(BackendException.Kind.UNAVAILABLE, "The etcd connections are closed", null));
     }
 
-    private Client connect(String target) {
+    private Optional<MemberConnection> usable() {
+        MemberConnection connection = connections[current];
+        long now = time.nanoTime();
+        if (connection == null || now - lastUseAt[current] > IDLE_TIMEOUT || connection.isDead()) {
+            return Optional.empty();
+        }
+        lastUseAt[current] = now;
+        return Optional.of(connection);
+    }
+
+    /** Replaces the connection to the current member. The result is empty after {@link #close}. */
+    private Optional<MemberConnection> reconnect() {
+        if (closed) {
+            return Optional.empty();
+        }
+        retire(current);
+        // A slow response is no sign of a restart, and every probe covers all members. The first connection to another
+        // member therefore does not hold up grants.
+        if (broken || connectedBefore.get(current)) {
+            onReconnect.run();
+        }
+        MemberConnection connection = connect(current);
+        connections[current] = connection;
+        lastUseAt[current] = time.nanoTime();
+        broken = false;
+        connectedBefore.set(current);
+        return Optional.of(connection);
+    }
+
+    private MemberConnection connect(int member) {
+        MemberChannel channel = new MemberChannel(targets.get(member), tls, time, settings.operationTimeout());
+        try {
+            Client client = newClient(targets.get(member), channel);
+            return new MemberConnection(LockOptions.show(settings.members().get(member)), client, channel, time);
+        } catch (RuntimeException | Error e) {
+            channel.close();
+            throw e;
+        }
+    }
+
+    private Client newClient(String target, MemberChannel channel) {
         ClientBuilder builder = Client.builder()
                 .target(target)
                 .executorService(new DirectExecutor())
                 .waitForReady(false)
-                .connectTimeout(Duration.ofNanos(settings.operationTimeout()))
-                .keepaliveTime(PING_INTERVAL)
-                .keepaliveTimeout(Duration.ofNanos(settings.operationTimeout()))
-                // etcd disconnects clients that ping without an active call.
-                .keepaliveWithoutCalls(false)
                 // Retry only to replace an expired auth token; other failures go to the next member. jetcd's first
                 // retry starts a thread that never ends.
                 .retryMaxAttempts(settings.user().isPresent() ? 1 : 0)
                 .retryDelay(1)
                 .retryMaxDelay(2)
-                .interceptor(new CallTimeouts(time, settings.operationTimeout()))
+                // gRPC calls the first interceptor last.
+                .interceptor(channel)
                 .interceptor(new SingleKeepAlive())
                 .interceptor(new ReconnectDetector(() -> onReconnect.run()));
-        if (tls != null) {
-            builder.sslContext(tls);
-        }
         if (settings.user().isPresent() && settings.password().isPresent()) {
             builder.user(EtcdNames.utf8(settings.user().get()))
                     .password(EtcdNames.utf8(settings.password().get()));
@@ -148,39 +155,51 @@ final class ConnectionPool implements Connections {
     }
 
     @Override
-    public void avoid(Connection connection) {
-        lock.lock();
-        try {
-            switchFrom(connection);
-        } finally {
-            lock.unlock();
-        }
+    public void avoid(MemberConnection connection) {
+        lock.run(() -> switchFrom(connection));
     }
 
-    private void switchFrom(Connection connection) {
+    private void switchFrom(MemberConnection connection) {
         if (connection.equals(connections[current])) {
             current = (current + 1) % connections.length;
         }
     }
 
     @Override
-    public void discard(Connection connection) {
-        boolean pooled = false;
-        lock.lock();
-        try {
+    public void discard(MemberConnection connection) {
+        lock.run(() -> {
             switchFrom(connection);
             for (int i = 0; i < connections.length; i++) {
                 if (connection.equals(connections[i])) {
-                    connections[i] = null;
-                    pooled = true;
+                    retire(i);
                     broken = true;
                 }
             }
-        } finally {
-            lock.unlock();
+        });
+        closeRetiredInBackground();
+    }
+
+    private void retire(int member) {
+        MemberConnection connection = connections[member];
+        if (connection != null) {
+            retired.add(connection);
+            connections[member] = null;
         }
-        if (pooled) {
-            time.execute(connection.client()::close);
+    }
+
+    private void closeRetiredInBackground() {
+        if (!retired.isEmpty()) {
+            time.execute(this::closeRetired);
+        }
+    }
+
+    private void closeRetired() {
+        for (MemberConnection connection; (connection = retired.poll()) != null; ) {
+            try {
+                connection.close();
+            } catch (RejectedExecutionException e) {
+                // The connection's I/O thread has died, so there is nothing left to stop.
+            }
         }
     }
 
@@ -201,21 +220,13 @@ final class ConnectionPool implements Connections {
 
     @Override
     public void close() {
-        List<Connection> open = new ArrayList<>();
-        lock.lock();
-        try {
+        lock.run(() -> {
             closed = true;
             for (int i = 0; i < connections.length; i++) {
-                Connection connection = connections[i];
-                if (connection != null) {
-                    open.add(connection);
-                    connections[i] = null;
-                }
+                retire(i);
             }
-        } finally {
-            lock.unlock();
-        }
-        open.forEach(connection -> connection.client().close());
+        });
+        closeRetired();
     }
 
     /** Lets jetcd send each request on the caller's thread, which avoids waking another thread. */

@@ -5,24 +5,24 @@ import io.etcd.jetcd.Client;
 import java.util.List;
 
 /** Uses an application-supplied jetcd client, which chooses members by itself and is never closed here. */
-final class SharedConnection implements Connections {
-    private final Connection connection;
+final class SharedClientSelector implements MemberSelector {
+    private final MemberConnection connection;
     private volatile Runnable onReconnect = () -> {};
 
-    SharedConnection(Client client, TimeSource time) {
-        this.connection = new Connection("the application's jetcd client", client, time);
+    SharedClientSelector(Client client, TimeSource time) {
+        this.connection = new MemberConnection("the application's jetcd client", client, null, time);
     }
 
     @Override
-    public Connection current() {
+    public MemberConnection current() {
         return connection;
     }
 
     @Override
-    public void avoid(Connection slow) {}
+    public void avoid(MemberConnection slow) {}
 
     @Override
-    public void discard(Connection broken) {
+    public void discard(MemberConnection broken) {
         onReconnect.run();
     }
 

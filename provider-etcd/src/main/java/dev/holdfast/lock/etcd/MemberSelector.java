@@ -4,15 +4,15 @@ import dev.holdfast.lock.spi.BackendException;
 import java.util.List;
 
 /** Chooses the connection on which requests are sent. Implementations are thread-safe. */
-interface Connections extends AutoCloseable {
+interface MemberSelector extends AutoCloseable {
     /** Returns the connection to use. Throws only after {@link #close}. */
-    Connection current() throws BackendException;
+    MemberConnection current() throws BackendException;
 
     /** Switches away from a slow member, if there are other members. Does not block. */
-    void avoid(Connection connection);
+    void avoid(MemberConnection connection);
 
     /** Gives up a broken connection, which fails its pending requests. Does not block. */
-    void discard(Connection connection);
+    void discard(MemberConnection connection);
 
     /** Returns how many members can be tried in turn. */
     int size();

@@ -9,13 +9,14 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-class ConnectionPoolTest {
+class FailoverSelectorTest {
     @Test
     void replacesAnIdleConnection() throws Exception {
         VirtualTime time = new VirtualTime();
         time.run(() -> {
-            ConnectionPool pool = new ConnectionPool(EtcdSettings.read(LockOptions.parse("etcd://127.0.0.1:1")), time);
-            Connection first = pool.current();
+            FailoverSelector pool =
+                    new FailoverSelector(EtcdSettings.read(LockOptions.parse("etcd://127.0.0.1:1")), time);
+            MemberConnection first = pool.current();
             for (int i = 0; i < 5; i++) {
                 time.sleep(Duration.ofSeconds(50));
                 assertThat(pool.current()).isSameAs(first);
@@ -29,15 +30,15 @@ class ConnectionPoolTest {
 
     @Test
     void reportsAReconnectAfterABrokenConnectionButNotAfterASlowResponse() throws Exception {
-        ConnectionPool pool = new ConnectionPool(
+        FailoverSelector pool = new FailoverSelector(
                 EtcdSettings.read(LockOptions.parse("etcd://127.0.0.1:1,127.0.0.1:2,127.0.0.1:3")), Wait.TIME);
         AtomicInteger reconnects = new AtomicInteger();
         pool.onReconnect(reconnects::incrementAndGet);
         pool.avoid(pool.current());
-        Connection second = pool.current();
+        MemberConnection second = pool.current();
         assertThat(reconnects).hasValue(0);
         pool.discard(second);
-        Connection third = pool.current();
+        MemberConnection third = pool.current();
         assertThat(reconnects).hasValue(1);
         pool.avoid(third);
         pool.avoid(pool.current());

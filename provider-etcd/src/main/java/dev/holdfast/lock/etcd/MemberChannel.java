@@ -1,0 +1,145 @@
+package dev.holdfast.lock.etcd;
+
+import dev.holdfast.lock.spi.TimeSource;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.Context;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.netty.NettyChannelBuilder;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.SslContext;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries the calls of one jetcd client to one member, on an I/O thread of its own. Every call except a watch has the
+ * operation timeout as its gRPC deadline. Thread-safe.
+ *
+ * <p>jetcd's channels run on threads that gRPC shares within the process. An {@link OutOfMemoryError} ends such a
+ * thread for good, and gRPC keeps assigning connections and timers to it. jetcd cannot be given other threads, so this
+ * interceptor diverts all calls, and jetcd's channels never connect.
+ *
+ * <p>jetcd's Vert.x transport would add several threads and a temporary directory per connection.
+ */
+final class MemberChannel implements ClientInterceptor {
+    private static final String WATCH_SERVICE = "etcdserverpb.Watch";
+    private static final String MAINTENANCE_SERVICE = "etcdserverpb.Maintenance";
+    private static final Context.Key<String> STATUS_TARGET = Context.key("holdfast-status-target");
+
+    /** The shortest interval that gRPC allows. */
+    private static final Duration PING_INTERVAL = Duration.ofSeconds(10);
+
+    /** How long the I/O thread outlives its last task, so that it can still fail the pending calls. */
+    private static final Duration QUIET_PERIOD = Duration.ofMillis(100);
+
+    private static final long NO_CALL = Long.MIN_VALUE;
+
+    private final TimeSource time;
+    private final long timeout;
+    private final @Nullable SslContext tls;
+    private final EventLoopGroup ioThread;
+    private final ManagedChannel channel;
+
+    /** The start of the first call since a call last ended. */
+    private final AtomicLong waitingSince = new AtomicLong(NO_CALL);
+
+    /** @param timeout the operation timeout, in nanoseconds */
+    @SuppressWarnings("deprecation") // The replacement for NioEventLoopGroup does not exist in Netty 4.1.
+    MemberChannel(String target, @Nullable SslContext tls, TimeSource time, long timeout) {
+        this.time = time;
+        this.timeout = timeout;
+        this.tls = tls;
+        this.ioThread = new io.netty.channel.nio.NioEventLoopGroup(1, new DefaultThreadFactory("holdfast-etcd", true));
+        this.channel = open(target);
+    }
+
+    /** Starts jetcd's status request for any member. An interceptor cannot see the target that jetcd was given. */
+    static <T> T withStatusTarget(String target, Supplier<T> request) {
+        Context context = Context.current().withValue(STATUS_TARGET, target);
+        Context previous = context.attach();
+        try {
+            return request.get();
+        } finally {
+            context.detach(previous);
+        }
+    }
+
+    private ManagedChannel open(String target) {
+        NettyChannelBuilder builder = NettyChannelBuilder.forTarget(target)
+                .eventLoopGroup(ioThread)
+                .channelType(NioSocketChannel.class)
+                // Handle each response on the thread that reads it, which avoids waking another thread.
+                .directExecutor()
+                // Unlike gRPC's default policy, this one reconnects without waiting for a call.
+                .defaultLoadBalancingPolicy("round_robin")
+                .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) TimeUnit.NANOSECONDS.toMillis(timeout))
+                .keepAliveTime(PING_INTERVAL.toNanos(), TimeUnit.NANOSECONDS)
+                .keepAliveTimeout(timeout, TimeUnit.NANOSECONDS)
+                // etcd disconnects clients that ping without an active call.
+                .keepAliveWithoutCalls(false);
+        return (tls == null ? builder.usePlaintext() : builder.sslContext(tls)).build();
+    }
+
+    @Override
+    public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel unused) {
+        if (WATCH_SERVICE.equals(method.getServiceName())) {
+            return channel.newCall(method, options);
+        }
+        CallOptions limited = options.withDeadlineAfter(timeout, TimeUnit.NANOSECONDS);
+        if (MAINTENANCE_SERVICE.equals(method.getServiceName())) {
+            ManagedChannel temporary = open(STATUS_TARGET.get());
+            return onClose(temporary.newCall(method, limited), temporary::shutdown);
+        }
+        waitingSince.compareAndSet(NO_CALL, time.nanoTime());
+        return onClose(channel.newCall(method, limited), () -> waitingSince.set(NO_CALL));
+    }
+
+    private static <Q, R> ClientCall<Q, R> onClose(ClientCall<Q, R> call, Runnable action) {
+        return new SimpleForwardingClientCall<>(call) {
+            @Override
+            public void start(Listener<R> listener, Metadata headers) {
+                super.start(
+                        new SimpleForwardingClientCallListener<>(listener) {
+                            @Override
+                            public void onClose(Status status, Metadata trailers) {
+                                super.onClose(status, trailers);
+                                action.run();
+                            }
+                        },
+                        headers);
+            }
+        };
+    }
+
+    /**
+     * Returns whether an error has disabled gRPC or its I/O thread. A working channel ends each call at its deadline,
+     * whatever the member does.
+     */
+    boolean isDead() {
+        long since = waitingSince.get();
+        return ioThread.isShuttingDown() || (since != NO_CALL && time.nanoTime() - since > timeout + timeout / 2);
+    }
+
+    /** Fails the pending calls and ends the I/O thread, without waiting. */
+    void close() {
+        try {
+            channel.shutdownNow();
+        } finally {
+            long quiet = QUIET_PERIOD.toMillis();
+            var unused = ioThread.shutdownGracefully(quiet, 10 * quiet, TimeUnit.MILLISECONDS);
+        }
+    }
+}

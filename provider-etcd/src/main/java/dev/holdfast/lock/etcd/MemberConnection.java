@@ -1,0 +1,34 @@
+package dev.holdfast.lock.etcd;
+
+import dev.holdfast.lock.spi.TimeSource;
+import io.etcd.jetcd.Client;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A jetcd client with the name that error messages use for it.
+ *
+ * @param member the member's {@code host:port}, or a description of an application-supplied client
+ * @param channel carries the client's calls; null for an application-supplied client
+ * @param transactions merges the concurrent reads and releases on this client
+ */
+record MemberConnection(
+        String member, Client client, @Nullable MemberChannel channel, TransactionBatcher transactions) {
+    MemberConnection(String member, Client client, @Nullable MemberChannel channel, TimeSource time) {
+        this(member, client, channel, new TransactionBatcher(client, time));
+    }
+
+    /** Returns whether the connection is known to deliver no more responses or events. */
+    boolean isDead() {
+        return channel != null && channel.isDead();
+    }
+
+    void close() {
+        try {
+            client.close();
+        } finally {
+            if (channel != null) {
+                channel.close();
+            }
+        }
+    }
+}
