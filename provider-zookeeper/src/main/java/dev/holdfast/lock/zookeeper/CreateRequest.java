@@ -181,15 +181,15 @@ final class CreateRequest {
     }
 
     private CompletableFuture<Response<Created>> create(String path, byte[] data, CreateMode mode) {
-        CompletableFuture<Response<Created>> result = new CompletableFuture<>();
-        AsyncCallback.Create2Callback callback = (rc, p, context, name, stat) ->
-                result.complete(Response.of(rc, rc == Code.OK.intValue() ? new Created(name, stat, null) : null));
-        try {
-            client.create(session.handle(), path, data, mode, callback);
-        } catch (Exception e) {
-            // Curator throws if it has been closed.
-            result.complete(new Response<>(Code.SESSIONEXPIRED, null));
-        }
-        return result;
+        return session.send(result -> {
+            AsyncCallback.Create2Callback callback = (rc, p, context, name, stat) ->
+                    result.complete(Response.of(rc, rc == Code.OK.intValue() ? new Created(name, stat, null) : null));
+            try {
+                client.create(session.handle(), path, data, mode, callback);
+            } catch (Exception e) {
+                // Curator throws if it has been closed.
+                result.complete(new Response<>(Code.SESSIONEXPIRED, null));
+            }
+        });
     }
 }

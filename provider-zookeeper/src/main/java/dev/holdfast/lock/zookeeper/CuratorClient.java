@@ -23,7 +23,7 @@ interface CuratorClient {
     /** Returns an operation that does the same as {@link #create}, as part of a transaction. */
     Op createOperation(String path, byte[] data, CreateMode mode) throws Exception;
 
-    /** Returns whether closing the backend ends the session, and so deletes its ephemeral znodes. */
+    /** Returns whether the session and its ephemeral znodes end with the backend. */
     boolean isOwned();
 
     /**
@@ -31,6 +31,9 @@ interface CuratorClient {
      * application's other Curator recipes.
      */
     void reconnect();
+
+    /** Makes {@link #close} disconnect an owned client without ending its session. */
+    void leaveSessionToExpire();
 
     /** Closes an owned client, blocking only briefly. Leaves a shared client open. */
     void close();

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.zookeeper;
 
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -20,6 +21,9 @@ import java.util.Deque;
  *
  * <p>The bound stays valid when a session is replaced, because the new session starts later. All instants are values of
  * the time source. This class is thread-safe.
+ *
+ * <p>Leases are capped by this bound. Delaying every grant after a pause instead would make the client unavailable for
+ * a quarter of the timeout.
  */
 final class LeaderContact {
     /** Limits the number of requests that are remembered per session timeout. */
@@ -28,6 +32,7 @@ final class LeaderContact {
     private record Sample(long sentAt, long completedAt) {}
 
     private final long openedAt;
+    private final Mutex mutex = new Mutex();
     private final Deque<Sample> unreported = new ArrayDeque<>();
     private long lastSampleSentAt;
     private boolean hasEvidence;
@@ -40,46 +45,52 @@ final class LeaderContact {
     }
 
     /** Records that every write sent from now on uses a connection that is established after the instant. */
-    synchronized void connectsAfter(long instant) {
-        advanceTo(instant);
+    void connectsAfter(long instant) {
+        mutex.run(() -> advanceTo(instant));
     }
 
     /** Records a successful request that went through the leader: a write or a sync. */
-    synchronized void requestCompleted(long sentAt, long now, Duration sessionTimeout) {
-        if (sentAt - lastSampleSentAt >= sessionTimeout.toNanos() / SAMPLES_PER_TIMEOUT) {
-            lastSampleSentAt = sentAt;
-            unreported.add(new Sample(sentAt, now));
-        }
-        applyReported(now, sessionTimeout);
+    void requestCompleted(long sentAt, long now, Duration sessionTimeout) {
+        mutex.run(() -> {
+            if (sentAt - lastSampleSentAt >= sessionTimeout.toNanos() / SAMPLES_PER_TIMEOUT) {
+                lastSampleSentAt = sentAt;
+                unreported.add(new Sample(sentAt, now));
+            }
+            applyReported(now, sessionTimeout);
+        });
     }
 
     /** Returns when the most recently recorded request was sent. */
-    synchronized long lastSampleSentAt() {
-        return lastSampleSentAt;
+    long lastSampleSentAt() {
+        return mutex.get(() -> lastSampleSentAt);
     }
 
     /** Returns what a write that is sent after this call proves if it succeeds. */
-    synchronized Confirmation beforeWrite(long now, Duration sessionTimeout) {
-        if (hasEvidence(now, sessionTimeout)) {
-            return new Confirmation(now, contact);
-        }
-        // Only the session of a shared Curator client predates the backend, and its past cannot be observed.
-        // Estimate a ping every third of the timeout, reported within another twelfth. No guarantee rests on this
-        // estimate: see SessionActivityCheck, which relies on the bound never being later than the opening.
-        return new Confirmation(now, Deadlines.earlier(openedAt, now - sessionTimeout.toNanos() * 5 / 12));
+    Confirmation beforeWrite(long now, Duration sessionTimeout) {
+        return mutex.get(() -> {
+            if (hasEvidence(now, sessionTimeout)) {
+                return new Confirmation(now, contact);
+            }
+            // Only the session of a shared Curator client predates the backend, and its past cannot be observed.
+            // Estimate a ping every third of the timeout, reported within another twelfth. No guarantee rests on this
+            // estimate: see SessionActivityCheck, which relies on the bound never being later than the opening.
+            return new Confirmation(now, Deadlines.earlier(openedAt, now - sessionTimeout.toNanos() * 5 / 12));
+        });
     }
 
     /** Returns whether the success of a request sent after this call proves contact since the backend opened. */
-    synchronized boolean hasEvidence(long now, Duration sessionTimeout) {
-        applyReported(now, sessionTimeout);
-        return hasEvidence;
+    boolean hasEvidence(long now, Duration sessionTimeout) {
+        return mutex.get(() -> {
+            applyReported(now, sessionTimeout);
+            return hasEvidence;
+        });
     }
 
     /** Returns when {@link #hasEvidence} becomes true, provided that a request has completed. */
-    synchronized long evidenceDueAt(long now, Duration sessionTimeout) {
-        return hasEvidence || unreported.isEmpty()
+    long evidenceDueAt(long now, Duration sessionTimeout) {
+        return mutex.get(() -> hasEvidence || unreported.isEmpty()
                 ? now
-                : unreported.element().completedAt() + reportingDelay(sessionTimeout);
+                : unreported.element().completedAt() + reportingDelay(sessionTimeout));
     }
 
     /** Returns how long a follower may take to report a request to the leader, in nanoseconds. */

@@ -2,6 +2,7 @@ package dev.holdfast.lock.zookeeper;
 
 import dev.holdfast.lock.spi.Lookout;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.WaiterLimit;
 
 /**
  * The components of one backend that its queue entries and holds work with.
@@ -9,11 +10,13 @@ import dev.holdfast.lock.spi.TimeSource;
  * @param operationTimeout the limit for one request, in nanoseconds
  */
 record LockContext(
-        Connection connection,
+        CuratorClient client,
+        SessionManager sessions,
         LockQueue queue,
         ZooKeeperRenewer renewer,
         ZooKeeperReleaser releaser,
         UnresolvedCreates unresolved,
         Lookout lookout,
+        WaiterLimit waiterLimit,
         TimeSource time,
         long operationTimeout) {}

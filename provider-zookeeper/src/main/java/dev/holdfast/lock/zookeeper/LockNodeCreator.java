@@ -22,7 +22,7 @@ final class LockNodeCreator {
     private final CuratorClient client;
     private final ZooKeeperNames names;
     private final LockContext context;
-    private final Connection connection;
+    private final SessionManager sessions;
     private final ZooKeeperRenewer renewer;
     private final ParentCleaner cleaner;
     private final ParentPredictor predictor = new ParentPredictor();
@@ -35,14 +35,14 @@ final class LockNodeCreator {
         this.context = context;
         this.cleaner = cleaner;
         this.juteMaxBuffer = juteMaxBuffer;
-        this.connection = context.connection();
+        this.sessions = context.sessions();
         this.renewer = context.renewer();
     }
 
     /** Implements {@link LockBackend#acquire}. */
     AcquireResult acquire(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
         String parent = names.parent(attempt.name());
-        Session session = connection.session(deadline);
+        Session session = sessions.session(deadline);
         CreateRequest request = context.unresolved().get(attempt.id());
         String createdPath = request == null ? null : request.createdPathIn(session);
         if (request != null && createdPath != null) {
@@ -56,7 +56,7 @@ final class LockNodeCreator {
             }
             request = new CreateRequest(client, session, parent, attempt.id());
             if (!session.budget().tryReserve(request.nodePrefix(), PathBudget.limit(juteMaxBuffer))) {
-                throw ZooKeeperErrors.sessionFull(connection.servers(), juteMaxBuffer);
+                throw ZooKeeperErrors.sessionFull(sessions.servers(), juteMaxBuffer);
             }
             if (predictor.expectMissing(parent)) {
                 request.sendWithNewParent();
@@ -93,18 +93,18 @@ final class LockNodeCreator {
             request.sendWithParents();
             response = awaitCreate(request, deadline);
         }
-        LockNode node = toNode(request, connection.value(response, "create"), deadline);
+        LockNode node = toNode(request, sessions.value(response, "create"), deadline);
         predictor.record(node.parent(), request.createdParent());
         if (request.createdParent()) {
             cleaner.parentCreatedFor(node);
         }
         List<String> children =
-                connection.value(connection.await(request.children(), deadline, "getChildren"), "getChildren");
+                sessions.value(sessions.await(request.children(), deadline, "getChildren"), "getChildren");
         if (!ZooKeeperNames.ownedBy(attempt.id(), children).equals(List.of(node.name()))) {
             // A shared Curator client creates a duplicate when it retries after a lost response.
             request.discardResponse();
             throw ZooKeeperErrors.unavailable(
-                    connection.servers(), "the new lock znode was deleted or created twice", null);
+                    sessions.servers(), "the new lock znode was deleted or created twice", null);
         }
         node.session().addNode(node.path());
         long confirmedAt = renewer.confirmCreate(node, request.confirmation(), attempt.lease(), deadline);
@@ -114,8 +114,8 @@ final class LockNodeCreator {
     /** Waits for the listing first. Its response is the later one, so the thread wakes only once. */
     private Response<Created> awaitCreate(CreateRequest request, long deadline)
             throws BackendException, InterruptedException {
-        connection.await(request.children(), deadline, "create");
-        return connection.await(request.response(), deadline, "create");
+        sessions.await(request.children(), deadline, "create");
+        return sessions.await(request.response(), deadline, "create");
     }
 
     private LockNode toNode(CreateRequest request, Created created, long deadline)
@@ -128,10 +128,10 @@ final class LockNodeCreator {
         }
         Stat stat = created.stat();
         if (stat == null || stat.getCzxid() == 0) {
-            stat = connection.value(connection.await(session.stat(created.path()), deadline, "exists"), "exists");
+            stat = sessions.value(sessions.await(session.stat(created.path()), deadline, "exists"), "exists");
         }
         if (stat.getEphemeralOwner() != session.id()) {
-            throw ZooKeeperErrors.failed(connection.servers(), "create", Code.SESSIONEXPIRED);
+            throw ZooKeeperErrors.failed(sessions.servers(), "create", Code.SESSIONEXPIRED);
         }
         return new LockNode(session, request.parent(), created.path(), stat.getCzxid(), false);
     }
@@ -152,7 +152,7 @@ final class LockNodeCreator {
         LockNode found = null;
         for (Map.Entry<String, CompletableFuture<Response<Stat>>> entry : stats.entrySet()) {
             String path = parent + "/" + entry.getKey();
-            Stat stat = connection.awaitStat(entry.getValue(), deadline);
+            Stat stat = sessions.awaitStat(entry.getValue(), deadline);
             if (stat != null && found == null && stat.getEphemeralOwner() == session.id()) {
                 found = new LockNode(session, parent, path, stat.getCzxid(), false);
             } else {

@@ -11,10 +11,10 @@ import org.apache.zookeeper.data.Stat;
 
 /** Lists, orders and deletes the znodes that form the queue of a lock. This class is thread-safe. */
 final class LockQueue {
-    private final Connection connection;
+    private final SessionManager sessions;
 
-    LockQueue(Connection connection) {
-        this.connection = connection;
+    LockQueue(SessionManager sessions) {
+        this.sessions = sessions;
     }
 
     /** Returns the parent's children as the session's server knows them, in no particular order. */
@@ -25,8 +25,8 @@ final class LockQueue {
     /** Waits for the response to {@link Session#children}. A missing parent has no children. */
     List<String> awaitChildren(CompletableFuture<Response<List<String>>> pending, long deadline)
             throws BackendException, InterruptedException {
-        Response<List<String>> response = connection.await(pending, deadline, "getChildren");
-        return response.code() == Code.NONODE ? List.of() : connection.value(response, "getChildren");
+        Response<List<String>> response = sessions.await(pending, deadline, "getChildren");
+        return response.code() == Code.NONODE ? List.of() : sessions.value(response, "getChildren");
     }
 
     /** Returns the parent's children after the session's server has caught up with the leader. */
@@ -53,7 +53,7 @@ final class LockQueue {
         }
         Map<String, Long> czxids = new HashMap<>();
         for (Map.Entry<String, CompletableFuture<Response<Stat>>> entry : overflowed.entrySet()) {
-            Stat stat = connection.awaitStat(entry.getValue(), deadline);
+            Stat stat = sessions.awaitStat(entry.getValue(), deadline);
             if (stat != null) {
                 czxids.put(entry.getKey(), stat.getCzxid());
             }
@@ -64,7 +64,7 @@ final class LockQueue {
 
     /** Deletes a znode through the current session, which need not be its owner. Returns whether it existed. */
     boolean delete(LockNode node, long deadline) throws BackendException, InterruptedException {
-        boolean deleted = delete(connection.session(deadline), node.path(), deadline);
+        boolean deleted = delete(sessions.session(deadline), node.path(), deadline);
         node.session().removeNode(node.path());
         return deleted;
     }
@@ -72,9 +72,9 @@ final class LockQueue {
     /** Deletes a znode and returns whether it existed. The owner ID in the path makes this an owner check. */
     boolean delete(Session session, String path, long deadline) throws BackendException, InterruptedException {
         Confirmation confirmation = session.beforeWrite();
-        Response<Void> response = connection.await(session.delete(path), deadline, "delete");
+        Response<Void> response = sessions.await(session.delete(path), deadline, "delete");
         if (!response.isOk() && response.code() != Code.NONODE) {
-            throw ZooKeeperErrors.failed(connection.servers(), "delete", response.code());
+            throw ZooKeeperErrors.failed(sessions.servers(), "delete", response.code());
         }
         session.removeNode(path);
         if (response.isOk()) {

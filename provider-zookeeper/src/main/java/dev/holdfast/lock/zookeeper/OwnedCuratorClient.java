@@ -40,6 +40,8 @@ final class OwnedCuratorClient implements CuratorClient, ZookeeperFactory {
 
     private final @Nullable KeyStores stores;
     private final Set<DisconnectableZooKeeper> handles = ConcurrentHashMap.newKeySet();
+    private volatile boolean leaveSessionToExpire;
+    private volatile boolean closing;
 
     OwnedCuratorClient(ZooKeeperSettings settings, TimeSource time) {
         this.time = time;
@@ -87,6 +89,12 @@ final class OwnedCuratorClient implements CuratorClient, ZookeeperFactory {
                 config);
         handles.removeIf(h -> !h.getState().isAlive());
         handles.add(handle);
+        if (closing) {
+            // Curator would respond to the handle's last event with yet another handle.
+            handle.register(event -> {});
+            handle.disconnect();
+            throw new IOException("The lock client is closed");
+        }
         return handle;
     }
 
@@ -144,7 +152,16 @@ final class OwnedCuratorClient implements CuratorClient, ZookeeperFactory {
     }
 
     @Override
+    public void leaveSessionToExpire() {
+        leaveSessionToExpire = true;
+    }
+
+    @Override
     public void close() {
+        closing = true;
+        if (!leaveSessionToExpire) {
+            handles.forEach(DisconnectableZooKeeper::endSessionOnClose);
+        }
         CompletableFuture<Void> closed = new CompletableFuture<>();
         Thread closer = new Thread(
                 () -> {

@@ -23,6 +23,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>No lock depends on this: ZooKeeper deletes only empty znodes, every client recreates a missing parent, and tokens
  * are transaction IDs. The work runs in the background and in batches. This class is thread-safe.
+ *
+ * <p>Deleting every parent on release would cost reused names a second round trip, make Curator's mutex retry, and
+ * could remove a parent that an application created with its own ACL. Parents are recognised by their czxids, because
+ * ZooKeeper does not show clients which znodes are containers.
  */
 final class ParentCleaner {
     /** Up to this number, parents are left to the servers, so that a client with few names need not recreate them. */
@@ -45,7 +49,7 @@ final class ParentCleaner {
      */
     private record Parent(long token, int childVersion, long idle, long dueAt) {}
 
-    private final Connection connection;
+    private final SessionManager sessions;
     private final TimeSource time;
     private final ZooKeeperSettings settings;
     private final Map<String, Parent> parents = new ConcurrentHashMap<>();
@@ -53,8 +57,8 @@ final class ParentCleaner {
     private volatile TimeSource.@Nullable Timer timer;
     private volatile boolean closed;
 
-    ParentCleaner(Connection connection, ZooKeeperSettings settings, TimeSource time) {
-        this.connection = connection;
+    ParentCleaner(SessionManager sessions, ZooKeeperSettings settings, TimeSource time) {
+        this.sessions = sessions;
         this.settings = settings;
         this.time = time;
     }
@@ -72,7 +76,21 @@ final class ParentCleaner {
 
     private void scheduleSweep() {
         if (!closed && parents.size() > THRESHOLD && scheduled.compareAndSet(false, true)) {
-            timer = time.schedule(() -> time.execute(this::sweepInBackground), time.nanoTime() + SWEEP_INTERVAL);
+            try {
+                timer = time.schedule(this::startSweep, time.nanoTime() + SWEEP_INTERVAL);
+            } catch (RuntimeException | Error noTimer) {
+                // The next new parent tries again. The acquisition that created this one must not fail.
+                scheduled.set(false);
+            }
+        }
+    }
+
+    private void startSweep() {
+        try {
+            time.execute(this::sweepInBackground);
+        } catch (RuntimeException | Error noThread) {
+            scheduled.set(false);
+            scheduleSweep();
         }
     }
 
@@ -91,7 +109,7 @@ final class ParentCleaner {
     private void sweep(boolean closing) {
         long now = time.nanoTime();
         try {
-            Session session = connection.session(now);
+            Session session = sessions.session(now);
             Set<String> held = session.heldPaths().stream()
                     .map(path -> path.substring(0, path.lastIndexOf('/')))
                     .collect(Collectors.toSet());
@@ -127,9 +145,9 @@ final class ParentCleaner {
         Map<String, Parent> idle = new HashMap<>();
         for (Read read : reads) {
             Parent parent = read.parent();
-            Stat stat = connection.await(read.stat(), deadline, "exists").code() == Code.NOAUTH
+            Stat stat = sessions.await(read.stat(), deadline, "exists").code() == Code.NOAUTH
                     ? null
-                    : connection.awaitStat(read.stat(), deadline);
+                    : sessions.awaitStat(read.stat(), deadline);
             if (stat == null || stat.getCzxid() > parent.token()) {
                 parents.remove(read.path(), parent);
             } else if (stat.getNumChildren() == 0 && (closing || stat.getCversion() <= parent.childVersion())) {
@@ -155,7 +173,7 @@ final class ParentCleaner {
         }
         List<Op> deletes =
                 idle.keySet().stream().map(path -> Op.delete(path, -1)).toList();
-        Code code = connection.await(session.multi(deletes), deadline, "multi").code();
+        Code code = sessions.await(session.multi(deletes), deadline, "multi").code();
         if (code == Code.OK || code == Code.NOAUTH) {
             idle.forEach(parents::remove);
         }

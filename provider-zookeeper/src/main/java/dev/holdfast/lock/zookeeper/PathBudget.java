@@ -1,7 +1,7 @@
 package dev.holdfast.lock.zookeeper;
 
+import dev.holdfast.lock.spi.support.Mutex;
 import java.nio.charset.StandardCharsets;
-import java.util.Collections;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -16,14 +16,18 @@ import org.apache.zookeeper.client.ConnectStringParser;
  * {@code jute.maxbuffer}, servers can neither replicate the transaction nor read it from their logs, and the ensemble
  * fails (ZOOKEEPER-4306). An acquisition is therefore counted from before its create is sent until its znode is known
  * not to exist. All backends that share a session share its budget. This class is thread-safe.
+ *
+ * <p>Spreading locks over several sessions would lift the limit, but cannot work with a shared Curator client.
  */
 final class PathBudget {
     /** The longest sequence number and the path's length field, in bytes. */
     private static final int OVERHEAD = 11 + 4;
 
-    private static final Map<ZooKeeper, PathBudget> BY_SESSION = Collections.synchronizedMap(new WeakHashMap<>());
+    private static final Map<ZooKeeper, PathBudget> BY_SESSION = new WeakHashMap<>();
+    private static final Mutex BY_SESSION_MUTEX = new Mutex();
 
     private final int chrootBytes;
+    private final Mutex mutex = new Mutex();
     private final Set<String> reserved = new HashSet<>();
     private long usedBytes;
 
@@ -34,7 +38,7 @@ final class PathBudget {
 
     /** Returns the budget of a handle's session. The servers store paths with the connect string's chroot. */
     static PathBudget of(ZooKeeper handle, String connectString) {
-        return BY_SESSION.computeIfAbsent(handle, h -> new PathBudget(connectString));
+        return BY_SESSION_MUTEX.get(() -> BY_SESSION.computeIfAbsent(handle, h -> new PathBudget(connectString)));
     }
 
     /** Returns 3/4 of the servers' limit, in bytes. The rest is for other ephemeral znodes of a shared session. */
@@ -53,26 +57,32 @@ final class PathBudget {
      * @param nodePrefix the path of its znode, without the sequence number
      * @return whether the acquisition is counted
      */
-    synchronized boolean tryReserve(String nodePrefix, long limit) {
-        if (!reserved.contains(nodePrefix) && usedBytes + cost(nodePrefix) > limit) {
-            return false;
-        }
-        reserve(nodePrefix);
-        return true;
+    boolean tryReserve(String nodePrefix, long limit) {
+        return mutex.get(() -> {
+            if (!reserved.contains(nodePrefix) && usedBytes + cost(nodePrefix) > limit) {
+                return false;
+            }
+            reserve(nodePrefix);
+            return true;
+        });
     }
 
     /** Counts an acquisition whose znode exists already. Idempotent. */
-    synchronized void reserve(String nodePrefix) {
-        if (reserved.add(nodePrefix)) {
-            usedBytes += cost(nodePrefix);
-        }
+    void reserve(String nodePrefix) {
+        mutex.run(() -> {
+            if (reserved.add(nodePrefix)) {
+                usedBytes += cost(nodePrefix);
+            }
+        });
     }
 
     /** Stops counting an acquisition. Idempotent. */
-    synchronized void release(String nodePrefix) {
-        if (reserved.remove(nodePrefix)) {
-            usedBytes -= cost(nodePrefix);
-        }
+    void release(String nodePrefix) {
+        mutex.run(() -> {
+            if (reserved.remove(nodePrefix)) {
+                usedBytes -= cost(nodePrefix);
+            }
+        });
     }
 
     private static int utf8Length(String text) {

@@ -3,6 +3,7 @@ package dev.holdfast.lock.zookeeper;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Offload;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,7 +58,7 @@ final class Session {
         this.budget = budget;
         this.leaderContact = leaderContact;
         this.time = time;
-        this.watches = new SessionWatches(handle, () -> onReconnect.accept(this));
+        this.watches = new SessionWatches(handle, time, () -> onReconnect.accept(this));
     }
 
     ZooKeeper handle() {
@@ -110,6 +111,14 @@ final class Session {
         return lastWrite;
     }
 
+    /** Returns how long the leader is certain to keep this session without further activity; negative if not at all. */
+    Duration certainLifetime() {
+        Confirmation write = lastWrite;
+        return ended || write == null
+                ? Duration.ofNanos(-1)
+                : timeout().minusNanos(time.nanoTime() - write.leaderContact());
+    }
+
     /** Records a znode that this backend created. */
     void addNode(String path) {
         nodes.add(path);
@@ -137,7 +146,10 @@ final class Session {
         watches.removeAll();
     }
 
-    /** Deletes a znode, and retries until that succeeds or the session ends. */
+    /**
+     * Deletes a znode, and retries until that succeeds or the session ends. Curator's guaranteed delete would not report
+     * a later success, so the path would stay counted in the budget.
+     */
     void deleteInBackground(String path) {
         var unused = delete(path).thenAccept(response -> {
             switch (response.code()) {
@@ -189,43 +201,37 @@ final class Session {
     }
 
     CompletableFuture<Response<List<String>>> children(String path) {
-        CompletableFuture<Response<List<String>>> response = new CompletableFuture<>();
-        handle.getChildren(
+        return send(response -> handle.getChildren(
                 path,
                 false,
                 (int rc, String p, Object c, List<String> children) -> response.complete(Response.of(rc, children)),
-                null);
-        return response;
+                null));
     }
 
     /** Makes later reads see every write that the leader has committed so far. */
     CompletableFuture<Response<Void>> sync(String path) {
-        CompletableFuture<Response<Void>> response = new CompletableFuture<>();
-        handle.sync(path, (rc, p, context) -> response.complete(Response.of(rc, null)), null);
-        return response;
+        return send(response -> handle.sync(path, (rc, p, context) -> response.complete(Response.of(rc, null)), null));
     }
 
     CompletableFuture<Response<Stat>> stat(String path) {
-        CompletableFuture<Response<Stat>> response = new CompletableFuture<>();
-        handle.exists(
-                path, false, (int rc, String p, Object c, Stat stat) -> response.complete(Response.of(rc, stat)), null);
-        return response;
+        return send(response -> handle.exists(
+                path,
+                false,
+                (int rc, String p, Object c, Stat stat) -> response.complete(Response.of(rc, stat)),
+                null));
     }
 
     /** Reads {@code /zookeeper/config}. */
     CompletableFuture<Response<byte[]>> config() {
-        CompletableFuture<Response<byte[]>> response = new CompletableFuture<>();
-        handle.getConfig(
+        return send(response -> handle.getConfig(
                 false,
                 (int rc, String p, Object c, byte[] data, Stat s) -> response.complete(Response.of(rc, data)),
-                null);
-        return response;
+                null));
     }
 
     CompletableFuture<Response<Void>> delete(String path) {
-        CompletableFuture<Response<Void>> response = new CompletableFuture<>();
-        handle.delete(path, -1, (rc, p, context) -> response.complete(Response.of(rc, null)), null);
-        return response;
+        return send(response ->
+                handle.delete(path, -1, (rc, p, context) -> response.complete(Response.of(rc, null)), null));
     }
 
     /** Splits paths into transactions that have one operation per path. */
@@ -263,8 +269,14 @@ final class Session {
     }
 
     CompletableFuture<Response<List<OpResult>>> multi(List<Op> operations) {
-        CompletableFuture<Response<List<OpResult>>> response = new CompletableFuture<>();
-        handle.multi(operations, (rc, p, context, results) -> response.complete(Response.of(rc, results)), null);
+        return send(response -> handle.multi(
+                operations, (rc, p, context, results) -> response.complete(Response.of(rc, results)), null));
+    }
+
+    /** Starts a request that completes the given future. Renewals use the same locks inside ZooKeeper's client. */
+    <T> CompletableFuture<Response<T>> send(Consumer<CompletableFuture<Response<T>>> request) {
+        CompletableFuture<Response<T>> response = new CompletableFuture<>();
+        Offload.run(time, () -> request.accept(response));
         return response;
     }
 

@@ -12,9 +12,11 @@ import org.jspecify.annotations.Nullable;
  * <p>The earlier activity of a shared session cannot be observed, so the leader may be about to expire it. The check
  * passes when a sync succeeds that was sent after {@link LeaderContact} had evidence. That also covers the leases that
  * were granted before, because they end within one session timeout of the opening. This class is thread-safe.
+ *
+ * <p>Only a reconnect would restart the timeout at once, and that suspends the application's other Curator recipes.
  */
 final class SessionActivityCheck {
-    private final Connection connection;
+    private final SessionManager sessions;
     private final LeaderContact contact;
     private final TimeSource time;
     private final Runnable requestProbe;
@@ -22,8 +24,8 @@ final class SessionActivityCheck {
     private volatile TimeSource.@Nullable Timer timer;
 
     /** Creates a check that calls {@code requestProbe} when {@link #run} should be called again. */
-    SessionActivityCheck(CuratorClient client, Connection connection, TimeSource time, Runnable requestProbe) {
-        this.connection = connection;
+    SessionActivityCheck(CuratorClient client, SessionManager sessions, TimeSource time, Runnable requestProbe) {
+        this.sessions = sessions;
         this.contact = client.leaderContact();
         this.time = time;
         this.requestProbe = requestProbe;
@@ -40,9 +42,9 @@ final class SessionActivityCheck {
         }
         boolean hadEvidence = contact.hasEvidence(time.nanoTime(), session.timeout());
         long sentAt = time.nanoTime();
-        Code code = connection.await(session.sync("/"), deadline, "sync").code();
+        Code code = sessions.await(session.sync("/"), deadline, "sync").code();
         if (code != Code.OK) {
-            throw ZooKeeperErrors.failed(connection.servers(), "sync", code);
+            throw ZooKeeperErrors.failed(sessions.servers(), "sync", code);
         }
         long now = time.nanoTime();
         contact.requestCompleted(sentAt, now, session.timeout());

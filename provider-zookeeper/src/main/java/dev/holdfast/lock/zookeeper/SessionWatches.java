@@ -1,5 +1,7 @@
 package dev.holdfast.lock.zookeeper;
 
+import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Offload;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -32,13 +34,15 @@ final class SessionWatches {
     private static final String RECONNECT_WATCH_PATH = "/holdfast-reconnect-watch";
 
     private final ZooKeeper handle;
+    private final TimeSource time;
     private final Watcher reconnectWatcher;
     private final Map<String, DeleteWatch> deleteWatches = new ConcurrentHashMap<>();
 
     private volatile boolean closed;
 
-    SessionWatches(ZooKeeper handle, Runnable onReconnect) {
+    SessionWatches(ZooKeeper handle, TimeSource time, Runnable onReconnect) {
         this.handle = handle;
+        this.time = time;
         this.reconnectWatcher = event -> {
             if (event.getState() == Watcher.Event.KeeperState.SyncConnected && !closed) {
                 onReconnect.run();
@@ -73,11 +77,14 @@ final class SessionWatches {
     BooleanSupplier watchOwnNode(LockNode waiter) {
         CompletableFuture<Boolean> existed = new CompletableFuture<>();
         AtomicBoolean notified = new AtomicBoolean();
-        handle.getData(
-                waiter.path(),
-                event -> notified.set(true),
-                (int rc, String p, Object c, byte[] data, Stat stat) -> existed.complete(rc == Code.OK.intValue()),
-                null);
+        Offload.run(
+                time,
+                () -> handle.getData(
+                        waiter.path(),
+                        event -> notified.set(true),
+                        (int rc, String p, Object c, byte[] data, Stat stat) ->
+                                existed.complete(rc == Code.OK.intValue()),
+                        null));
         return () -> existed.getNow(false) && !notified.get();
     }
 
@@ -86,8 +93,20 @@ final class SessionWatches {
      * watch on the znode and one on its release marker, which last as long as the znode.
      */
     CompletableFuture<Change> watchPredecessor(LockNode waiter, String predecessor) {
+        String path = waiter.parent() + "/" + predecessor;
+        return Offload.get(time, () -> {
+            try {
+                return watch(waiter, predecessor, path);
+            } catch (RuntimeException | Error e) {
+                // Later waits must not share a watch that was never set.
+                deleteWatches.remove(path);
+                throw e;
+            }
+        });
+    }
+
+    private CompletableFuture<Change> watch(LockNode waiter, String predecessor, String path) {
         String parent = waiter.parent();
-        String path = parent + "/" + predecessor;
         CompletableFuture<Change> signal = new CompletableFuture<>();
         Runnable fire = () -> complete(path, signal, Change.OTHER);
         Watcher watcher = event -> {

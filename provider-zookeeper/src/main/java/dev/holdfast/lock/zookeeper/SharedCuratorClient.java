@@ -44,5 +44,8 @@ record SharedCuratorClient(CuratorFramework curator, LeaderContact leaderContact
     public void reconnect() {}
 
     @Override
+    public void leaveSessionToExpire() {}
+
+    @Override
     public void close() {}
 }

@@ -5,11 +5,9 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Batcher;
 import dev.holdfast.lock.spi.support.Batcher.Call;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
 
@@ -21,7 +19,7 @@ import org.apache.zookeeper.Op;
  * This class is thread-safe.
  */
 final class TransactionBatcher {
-    /** The result of a write that changed nothing, because it was rolled back or never sent. */
+    /** The result of a write that changed nothing, because it was rolled back. */
     static final Code NOT_APPLIED = Code.RUNTIMEINCONSISTENCY;
 
     /** Up to this number of concurrent callers, no write waits for another. */
@@ -34,22 +32,7 @@ final class TransactionBatcher {
     private static final int OPERATION_BYTES = 2048;
 
     /** The operations of one caller, which are applied atomically. */
-    static final class Write {
-        private final Session session;
-        private final List<Op> operations;
-        private final CompletableFuture<Response<Void>> response = new CompletableFuture<>();
-        /** Set by the first of the two that can happen: the write is sent, or its caller withdraws it. */
-        private final AtomicBoolean claimed = new AtomicBoolean();
-
-        Write(Session session, List<Op> operations) {
-            this.session = session;
-            this.operations = operations;
-        }
-
-        private boolean withdraw() {
-            return claimed.compareAndSet(false, true) && response.complete(new Response<>(NOT_APPLIED, null));
-        }
-
+    record Write(Session session, List<Op> operations) {
         private int bytes() {
             int bytes = 0;
             for (Op operation : operations) {
@@ -59,13 +42,17 @@ final class TransactionBatcher {
         }
     }
 
-    private final Connection connection;
+    private final String servers;
+    private final ConnectionWatchdog watchdog;
     private final TimeSource time;
     private final int juteMaxBuffer;
-    private final Batcher<Write, Boolean> batcher;
+    private final Batcher<Write, Code> batcher;
+    /** Responses arrive in order, so this one is outstanding if any is. */
+    private volatile CompletableFuture<?> lastTransaction = CompletableFuture.completedFuture(true);
 
-    TransactionBatcher(Connection connection, TimeSource time, int juteMaxBuffer) {
-        this.connection = connection;
+    TransactionBatcher(String servers, ConnectionWatchdog watchdog, TimeSource time, int juteMaxBuffer) {
+        this.servers = servers;
+        this.watchdog = watchdog;
         this.time = time;
         this.juteMaxBuffer = juteMaxBuffer;
         this.batcher = new Batcher<>(time, MAX_IN_FLIGHT, MAX_WRITES, (calls, mayBlock) -> send(calls));
@@ -74,39 +61,33 @@ final class TransactionBatcher {
     /** Sends a write and returns its result code. */
     Code execute(Write write, long deadline) throws BackendException, InterruptedException {
         long start = time.nanoTime();
-        try {
-            batcher.call(OPERATION, write, deadline);
-        } catch (BackendException e) {
-            if (write.withdraw()) {
-                throw ZooKeeperErrors.unavailable(connection.servers(), OPERATION + " could not be sent in time", e);
-            }
-        } catch (InterruptedException e) {
-            write.withdraw();
-            throw e;
-        }
-        return connection.await(write.response, start, deadline, OPERATION).code();
+        return batcher.callOrWithdraw(
+                write,
+                deadline,
+                () -> ZooKeeperErrors.unavailable(servers, OPERATION + " could not be sent in time", null),
+                () -> {
+                    watchdog.watch(lastTransaction, start);
+                    return ZooKeeperErrors.timedOut(servers, OPERATION);
+                });
     }
 
-    private void send(List<Call<Write, Boolean>> calls) {
-        Map<Session, List<Write>> bySession = new HashMap<>();
-        for (Call<Write, Boolean> call : calls) {
-            Write write = call.request();
-            var unused = write.response.thenRun(() -> call.response().complete(true));
-            if (write.claimed.compareAndSet(false, true)) {
-                bySession.computeIfAbsent(write.session, s -> new ArrayList<>()).add(write);
-            }
-        }
-        bySession.forEach((session, writes) ->
-                Session.batches(writes, Write::bytes, juteMaxBuffer).forEach(batch -> commit(session, batch)));
+    private void send(List<Call<Write, Code>> calls) {
+        calls.stream()
+                .filter(Call::claim)
+                .collect(Collectors.groupingBy(call -> call.request().session()))
+                .forEach((session, claimed) -> Session.batches(
+                                claimed, call -> call.request().bytes(), juteMaxBuffer)
+                        .forEach(batch -> commit(session, batch)));
     }
 
-    private static void commit(Session session, List<Write> writes) {
+    private void commit(Session session, List<Call<Write, Code>> calls) {
         List<Op> operations = new ArrayList<>();
-        writes.forEach(write -> operations.addAll(write.operations));
-        var unused = session.commit(operations).thenAccept(response -> {
+        calls.forEach(call -> operations.addAll(call.request().operations()));
+        lastTransaction = session.commit(operations).thenAccept(response -> {
+            watchdog.responseReceived();
             // Only a rollback has both an error and results. Any other error concerns the connection or the session.
             Code code = response.isOk() || response.value() == null ? response.code() : NOT_APPLIED;
-            writes.forEach(write -> write.response.complete(new Response<>(code, null)));
+            calls.forEach(call -> call.response().complete(code));
         });
     }
 }

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tracks the acquisitions that may have a znode without a hold or queue entry, and deletes those znodes. This class is
  * thread-safe.
+ *
+ * <p>Znodes are found by owner ID. Sweeping the session for unknown znodes could delete one whose response is still in
+ * flight.
  */
 final class UnresolvedCreates {
     /**
@@ -22,14 +25,14 @@ final class UnresolvedCreates {
     record Cleanup(boolean deletedAny, boolean settled) {}
 
     private final CuratorClient client;
-    private final Connection connection;
+    private final SessionManager sessions;
     private final ZooKeeperNames names;
     private final LockQueue queue;
     private final ConcurrentMap<String, CreateRequest> byOwnerId = new ConcurrentHashMap<>();
 
-    UnresolvedCreates(CuratorClient client, Connection connection, ZooKeeperNames names, LockQueue queue) {
+    UnresolvedCreates(CuratorClient client, SessionManager sessions, ZooKeeperNames names, LockQueue queue) {
         this.client = client;
-        this.connection = connection;
+        this.sessions = sessions;
         this.names = names;
         this.queue = queue;
     }
@@ -53,10 +56,13 @@ final class UnresolvedCreates {
 
     /** Deletes every znode of an acquisition. */
     Cleanup deleteNodes(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        Session session = connection.session(deadline);
+        Session session = sessions.session(deadline);
         // Check before listing: a create that already has its response ran before the listing or never runs.
+        // Only a shared client repeats requests. An owned one sent the create first, even if an error lost the
+        // response.
         CreateRequest request = byOwnerId.get(attempt.id());
-        boolean settled = request == null || request.response().isDone();
+        boolean settled =
+                request == null || client.isOwned() || request.response().isDone();
         boolean deletedAny = false;
         String parent = names.parent(attempt.name());
         for (String node : ZooKeeperNames.ownedBy(attempt.id(), queue.latestChildren(session, parent, deadline))) {

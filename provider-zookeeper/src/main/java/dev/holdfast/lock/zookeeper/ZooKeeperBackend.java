@@ -13,6 +13,7 @@ import dev.holdfast.lock.spi.Lookout;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Backends;
+import dev.holdfast.lock.spi.support.WaiterLimit;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -23,6 +24,9 @@ import org.apache.zookeeper.client.ConnectStringParser;
 /**
  * Implements locks with ZooKeeper's lock recipe. Each contender creates an ephemeral sequential znode under the lock's
  * parent znode, and the first contender holds the lock. The fencing token is the czxid of the holder's znode.
+ *
+ * <p>The backend does not implement {@code QueueNext}: the next local waiter enqueues while another client holds the
+ * lock, so its request delays no grant.
  */
 final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
     /** Every server responds to this four-letter command, even if only to say that it is disabled. */
@@ -34,7 +38,7 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
     private final ZooKeeperSettings settings;
     private final TimeSource time;
     private final ZooKeeperNames names;
-    private final Connection connection;
+    private final SessionManager sessions;
     private final SessionActivityCheck activity;
     private final ZooKeeperProbe probe;
     private final Lookout lookout;
@@ -55,22 +59,32 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
         names = new ZooKeeperNames(
                 (curatorNamespace.isEmpty() ? "" : "/" + curatorNamespace) + settings.path(), settings.namespace());
         ConnectionWatchdog watchdog = new ConnectionWatchdog(client, time, settings.operationTimeout());
-        connection = new Connection(client, settings.servers(), watchdog, time, this::connected);
-        activity = new SessionActivityCheck(client, connection, time, this::requestProbe);
-        probe = new ZooKeeperProbe(client, connection, settings, activity, time);
+        sessions = new SessionManager(client, settings.servers(), watchdog, time, this::connected);
+        heartbeat = new SessionHeartbeat(sessions, watchdog, client.leaderContact(), time, this::longestLease);
+        activity = new SessionActivityCheck(client, sessions, time, this::requestProbe);
+        probe = new ZooKeeperProbe(client, sessions, settings, activity, time);
         // The first probe replaces the initial value before the backend is returned.
-        lookout = new Lookout(time, new Observed(ZooKeeperGuarantees.DECLARED, List.of()), probe::probe);
-        heartbeat = new SessionHeartbeat(connection, watchdog, client.leaderContact(), time, this::longestLease);
-        LockQueue queue = new LockQueue(connection);
-        renewer = new ZooKeeperRenewer(connection, time, this::certain, settings.juteMaxBuffer());
-        unresolved = new UnresolvedCreates(client, connection, names, queue);
-        cleaner = new ParentCleaner(connection, settings, time);
-        TransactionBatcher deletes = new TransactionBatcher(connection, time, settings.juteMaxBuffer());
-        ZooKeeperReleaser releaser = new ZooKeeperReleaser(connection, queue, cleaner, deletes);
+        lookout = new Lookout(time, new Observed(ZooKeeperGuarantees.DECLARED, List.of()), this::probe);
+        LockQueue queue = new LockQueue(sessions);
+        renewer = new ZooKeeperRenewer(sessions, time, this::certain, settings.juteMaxBuffer());
+        unresolved = new UnresolvedCreates(client, sessions, names, queue);
+        cleaner = new ParentCleaner(sessions, settings, time);
+        TransactionBatcher deletes =
+                new TransactionBatcher(settings.servers(), watchdog, time, settings.juteMaxBuffer());
+        ZooKeeperReleaser releaser = new ZooKeeperReleaser(sessions, queue, cleaner, deletes);
         LockContext context = new LockContext(
-                connection, queue, renewer, releaser, unresolved, lookout, time, settings.operationTimeout());
+                client,
+                sessions,
+                queue,
+                renewer,
+                releaser,
+                unresolved,
+                lookout,
+                new WaiterLimit(time),
+                time,
+                settings.operationTimeout());
         creator = new LockNodeCreator(client, names, context, cleaner, settings.juteMaxBuffer());
-        inspector = new ZooKeeperInspector(connection, names, queue);
+        inspector = new ZooKeeperInspector(sessions, names, queue);
     }
 
     /** Connects and probes the servers. Closes the client if that fails. */
@@ -87,9 +101,9 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
             List<InetSocketAddress> addresses = new ConnectStringParser(settings.servers()).getServerAddresses();
             settings.tls().get().greet(addresses, TLS_CHECK_COMMAND, List.of(), time, connectDeadline);
         }
-        Session session = connection.session(connectDeadline);
+        Session session = sessions.session(connectDeadline);
         long deadline = time.nanoTime() + settings.operationTimeout();
-        heartbeat.run();
+        heartbeat.ensureRunning();
         probe.requirePermissions(session, names.root(), deadline);
         awaitProbe(deadline);
         awaitRequiredExclusion();
@@ -109,6 +123,11 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
             requestProbe();
             awaitProbe(time.nanoTime() + settings.operationTimeout());
         }
+    }
+
+    private Observed probe() throws BackendException, InterruptedException {
+        heartbeat.ensureRunning();
+        return probe.probe();
     }
 
     private void requestProbe() {
@@ -173,6 +192,7 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
 
     @Override
     public AcquireResult acquire(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
+        heartbeat.ensureRunning();
         return creator.acquire(attempt, deadline);
     }
 
@@ -183,6 +203,7 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
 
     @Override
     public List<HoldState> renew(List<Renewal> renewals, long deadline) throws BackendException, InterruptedException {
+        heartbeat.ensureRunning();
         return renewer.renew(
                 renewals.stream().map(renewal -> (ZooKeeperHold) renewal.hold()).toList(), deadline);
     }
@@ -211,6 +232,6 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
         if (!client.isOwned()) {
             unresolved.deleteAllInBackground();
         }
-        connection.close();
+        sessions.close();
     }
 }

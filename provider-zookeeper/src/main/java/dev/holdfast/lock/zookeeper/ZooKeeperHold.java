@@ -71,6 +71,19 @@ final class ZooKeeperHold implements Hold {
         return deleted ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
     }
 
+    /**
+     * Leaves an owned session to expire instead of closing it, if the leader is certain to keep it for long enough. A
+     * znode has no expiry time of its own, and a shared session would keep it forever.
+     */
+    @Override
+    public boolean expireAfter(Duration remaining, long deadline) {
+        if (!context.client().isOwned() || node.session().certainLifetime().compareTo(remaining) < 0) {
+            return false;
+        }
+        context.client().leaveSessionToExpire();
+        return true;
+    }
+
     @Override
     public String toString() {
         return "ZooKeeperHold[" + node.path() + ", token " + node.token() + "]";

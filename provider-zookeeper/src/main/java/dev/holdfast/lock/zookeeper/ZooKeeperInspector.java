@@ -20,19 +20,19 @@ final class ZooKeeperInspector implements Inspection {
     /** A lock that had contenders when it was listed. */
     private record Candidate(Listing listing, List<String> contenders, CompletableFuture<Response<Stat>> first) {}
 
-    private final Connection connection;
+    private final SessionManager sessions;
     private final ZooKeeperNames names;
     private final LockQueue queue;
 
-    ZooKeeperInspector(Connection connection, ZooKeeperNames names, LockQueue queue) {
-        this.connection = connection;
+    ZooKeeperInspector(SessionManager sessions, ZooKeeperNames names, LockQueue queue) {
+        this.sessions = sessions;
         this.names = names;
         this.queue = queue;
     }
 
     @Override
     public LockStatus inspect(String name, long deadline) throws BackendException, InterruptedException {
-        return inspect(connection.session(deadline), name, names.parent(name), deadline);
+        return inspect(sessions.session(deadline), name, names.parent(name), deadline);
     }
 
     private LockStatus inspect(Session session, String name, String parent, long deadline)
@@ -42,7 +42,7 @@ final class ZooKeeperInspector implements Inspection {
             if (contenders.isEmpty()) {
                 return new LockStatus(name, Optional.empty(), Optional.of(List.of()));
             }
-            Stat first = connection.awaitStat(session.stat(parent + "/" + contenders.get(0)), deadline);
+            Stat first = sessions.awaitStat(session.stat(parent + "/" + contenders.get(0)), deadline);
             if (first != null) {
                 return held(name, contenders, first);
             }
@@ -58,7 +58,7 @@ final class ZooKeeperInspector implements Inspection {
 
     @Override
     public Optional<List<LockStatus>> heldLocks(long deadline) throws BackendException, InterruptedException {
-        Session session = connection.session(deadline);
+        Session session = sessions.session(deadline);
         List<String> segments = queue.latestChildren(session, names.root().isEmpty() ? "/" : names.root(), deadline);
         List<LockStatus> held = new ArrayList<>();
         for (int from = 0; from < segments.size(); from += PIPELINE_DEPTH) {
@@ -91,7 +91,7 @@ final class ZooKeeperInspector implements Inspection {
         List<LockStatus> held = new ArrayList<>();
         for (Candidate candidate : candidates) {
             Listing listing = candidate.listing();
-            Stat first = connection.awaitStat(candidate.first(), deadline);
+            Stat first = sessions.awaitStat(candidate.first(), deadline);
             LockStatus status = first != null
                     ? held(listing.name(), candidate.contenders(), first)
                     : inspect(session, listing.name(), listing.parent(), deadline);
@@ -104,7 +104,7 @@ final class ZooKeeperInspector implements Inspection {
 
     @Override
     public boolean revoke(String name, String holder, long deadline) throws BackendException, InterruptedException {
-        Session session = connection.session(deadline);
+        Session session = sessions.session(deadline);
         String parent = names.parent(name);
         List<String> contenders = contenders(session, parent, deadline);
         return !contenders.isEmpty()

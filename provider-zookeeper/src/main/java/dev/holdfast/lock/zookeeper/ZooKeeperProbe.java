@@ -17,19 +17,19 @@ import org.apache.zookeeper.data.Stat;
 /** Reads the ensemble's configuration, and checks the client's permissions. */
 final class ZooKeeperProbe {
     private final CuratorClient client;
-    private final Connection connection;
+    private final SessionManager sessions;
     private final ZooKeeperSettings settings;
     private final SessionActivityCheck activity;
     private final TimeSource time;
 
     ZooKeeperProbe(
             CuratorClient client,
-            Connection connection,
+            SessionManager sessions,
             ZooKeeperSettings settings,
             SessionActivityCheck activity,
             TimeSource time) {
         this.client = client;
-        this.connection = connection;
+        this.sessions = sessions;
         this.settings = settings;
         this.activity = activity;
         this.time = time;
@@ -38,12 +38,12 @@ final class ZooKeeperProbe {
     /** Returns the guarantees of the servers that the client is connected to now. */
     Observed probe() throws BackendException, InterruptedException {
         long deadline = time.nanoTime() + settings.operationTimeout();
-        Session session = connection.session(deadline);
+        Session session = sessions.session(deadline);
         CompletableFuture<Response<Stat>> watch = session.watches().watchReconnects();
-        Response<byte[]> config = connection.await(session.config(), deadline, "getConfig");
-        connection.awaitStat(watch, deadline);
+        Response<byte[]> config = sessions.await(session.config(), deadline, "getConfig");
+        sessions.awaitStat(watch, deadline);
         if (!config.isOk() && config.code() != Code.NOAUTH && config.code() != Code.NONODE) {
-            throw ZooKeeperErrors.failed(connection.servers(), "getConfig", config.code());
+            throw ZooKeeperErrors.failed(sessions.servers(), "getConfig", config.code());
         }
         boolean unverified = !ZooKeeperGuarantees.isSingleServer(config) && !activity.run(session, deadline);
         return ZooKeeperGuarantees.effective(config, countAddresses(config), session.timeout(), unverified);
@@ -83,14 +83,13 @@ final class ZooKeeperProbe {
                     Op.create(node, new byte[0], ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL),
                     Op.delete(node, -1),
                     Op.check(path.isEmpty() ? "/" : path, Integer.MAX_VALUE));
-            Code code = connection
-                    .await(session.multi(operations), deadline, "multi")
-                    .code();
+            Code code =
+                    sessions.await(session.multi(operations), deadline, "multi").code();
             if (code == Code.BADVERSION) {
                 return;
             }
             if (code != Code.NONODE || path.isEmpty()) {
-                throw ZooKeeperErrors.failed(connection.servers(), "the permission check of " + path + "/", code);
+                throw ZooKeeperErrors.failed(sessions.servers(), "the permission check of " + path + "/", code);
             }
         }
     }

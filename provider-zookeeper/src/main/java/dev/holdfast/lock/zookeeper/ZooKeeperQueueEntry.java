@@ -23,8 +23,11 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
     /** The retry hint for an attempt that may not queue. */
     private static final Duration RETRY_AFTER = Duration.ofMillis(100);
 
-    /** How long a request may run past the end of the wait, in nanoseconds. */
-    private static final long LAST_REQUEST_GRACE = Duration.ofMillis(100).toNanos();
+    /**
+     * How often a waiter reads the queue without a notification. An error on ZooKeeper's event thread can lose one, and
+     * the waiter's znode would then block the lock for as long as the wait lasts.
+     */
+    private static final long READ_INTERVAL = Duration.ofSeconds(30).toNanos();
 
     private final LockContext context;
     private final TimeSource time;
@@ -32,6 +35,7 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
     private final LockNode node;
     private final Session session;
     private String predecessor = "";
+    private long readAt;
     /** Null until the entry waits for the first time. */
     private @Nullable BooleanSupplier stillExists;
 
@@ -41,6 +45,7 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
         this.attempt = attempt;
         this.node = node;
         this.session = node.session();
+        this.readAt = time.nanoTime() + READ_INTERVAL;
     }
 
     /**
@@ -95,9 +100,12 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
             }
             long notifiedAt = time.nanoTime();
             long timeout = context.operationTimeout();
-            long requestDeadline =
-                    notifiedAt + Math.min(timeout, Math.max(deadline - notifiedAt, 0) + LAST_REQUEST_GRACE);
+            boolean permitted = context.waiterLimit().acquire(deadline, cancelled);
             try {
+                if (!permitted) {
+                    throw unavailable("other waiters' requests were outstanding until the end of the wait");
+                }
+                long requestDeadline = Deadlines.forQueueRequest(time, deadline, timeout);
                 AcquireResult result = change == Change.RELEASED && stillExists.getAsBoolean()
                         ? grantAfterWait(requestDeadline)
                         : readQueue(requestDeadline);
@@ -105,15 +113,23 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
                     return result;
                 }
             } catch (BackendException e) {
-                if (session.isConnected() && Deadlines.waitEndsAsBusy(time, e, deadline, notifiedAt, timeout)) {
+                if (session.isConnected()
+                        && (!permitted || Deadlines.waitEndsAsBusy(time, e, deadline, notifiedAt, timeout))) {
                     return new AcquireResult.Queued(this);
                 }
                 throw e;
+            } finally {
+                if (permitted) {
+                    context.waiterLimit().release();
+                }
             }
         }
     }
 
-    /** Waits for the watch, the deadline, cancellation or the session's end. Returns null unless the watch fired. */
+    /**
+     * Waits for the watch, the deadline, cancellation or the session's end. Returns null unless the watch fired or the
+     * queue is due to be read.
+     */
     private @Nullable Change awaitPredecessor(long deadline, CompletableFuture<Void> cancelled)
             throws InterruptedException {
         CompletableFuture<Change> watch = session.watches().watchPredecessor(node, predecessor);
@@ -121,7 +137,14 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
         Runnable endListener = () -> ended.complete(null);
         session.addEndListener(endListener);
         try {
-            return time.awaitAny(deadline, watch, cancelled, ended) && watch.isDone() ? watch.join() : null;
+            while (!time.awaitAny(Deadlines.earlier(deadline, readAt), watch, cancelled, ended)
+                    && !Deadlines.hasPassed(time, deadline)) {
+                readAt = time.nanoTime() + READ_INTERVAL;
+                if (session.isConnected()) {
+                    return Change.OTHER;
+                }
+            }
+            return watch.isDone() ? watch.join() : null;
         } finally {
             session.removeEndListener(endListener);
         }
@@ -174,6 +197,6 @@ final class ZooKeeperQueueEntry implements AcquireResult.Place {
     }
 
     private BackendException unavailable(String reason) {
-        return ZooKeeperErrors.unavailable(context.connection().servers(), reason, null);
+        return ZooKeeperErrors.unavailable(context.sessions().servers(), reason, null);
     }
 }

@@ -8,15 +8,20 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
 import org.apache.zookeeper.ZooDefs;
 
-/** Deletes the znodes of holders. Concurrent releases share transactions. This class is thread-safe. */
+/**
+ * Deletes the znodes of holders. Concurrent releases share transactions. This class is thread-safe.
+ *
+ * <p>The successor is signalled by a release marker, not by {@code setData}, because other tools, such as Curator's
+ * {@code Revoker}, also modify contenders.
+ */
 final class ZooKeeperReleaser {
-    private final Connection connection;
+    private final SessionManager sessions;
     private final LockQueue queue;
     private final ParentCleaner cleaner;
     private final TransactionBatcher deletes;
 
-    ZooKeeperReleaser(Connection connection, LockQueue queue, ParentCleaner cleaner, TransactionBatcher deletes) {
-        this.connection = connection;
+    ZooKeeperReleaser(SessionManager sessions, LockQueue queue, ParentCleaner cleaner, TransactionBatcher deletes) {
+        this.sessions = sessions;
         this.queue = queue;
         this.cleaner = cleaner;
         this.deletes = deletes;
@@ -28,13 +33,13 @@ final class ZooKeeperReleaser {
      * @param contended whether the holder had to wait, which makes it likely that another client is waiting now
      */
     boolean release(LockNode node, boolean contended, long deadline) throws BackendException, InterruptedException {
-        Write write = new Write(connection.session(deadline), operations(node, contended));
+        Write write = new Write(sessions.session(deadline), operations(node, contended));
         Code code = deletes.execute(write, deadline);
         if (code == TransactionBatcher.NOT_APPLIED) {
             return queue.delete(node, deadline);
         }
         if (code != Code.OK) {
-            throw ZooKeeperErrors.failed(connection.servers(), "delete", code);
+            throw ZooKeeperErrors.failed(sessions.servers(), "delete", code);
         }
         node.session().removeNode(node.path());
         if (node.ownsParent()) {

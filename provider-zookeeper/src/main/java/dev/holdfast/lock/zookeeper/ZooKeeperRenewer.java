@@ -27,12 +27,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Only a write can do that, because a server that is partitioned from the leader still serves reads and pings. The
  * write is a transaction of {@code check} operations: it changes nothing, but goes through the leader and a quorum's
  * logs. This class is thread-safe.
+ *
+ * <p>Unlike {@code setData}, a check triggers no watches.
  */
 final class ZooKeeperRenewer {
     /** A completed check of all held znodes of a session. */
     private record Round(Session session, Confirmation confirmation) {}
 
-    private final Connection connection;
+    private final SessionManager sessions;
     private final TimeSource time;
     private final UnaryOperator<Duration> validity;
     private final int juteMaxBuffer;
@@ -46,8 +48,8 @@ final class ZooKeeperRenewer {
      *
      * @param validity {@link LockBackend#certain}
      */
-    ZooKeeperRenewer(Connection connection, TimeSource time, UnaryOperator<Duration> validity, int juteMaxBuffer) {
-        this.connection = connection;
+    ZooKeeperRenewer(SessionManager sessions, TimeSource time, UnaryOperator<Duration> validity, int juteMaxBuffer) {
+        this.sessions = sessions;
         this.time = time;
         this.validity = validity;
         this.juteMaxBuffer = juteMaxBuffer;
@@ -74,11 +76,11 @@ final class ZooKeeperRenewer {
         CompletableFuture<Void> other;
         while ((other = roundInProgress.compareAndExchange(null, ended)) != null) {
             if (!time.await(other, deadline)) {
-                throw ZooKeeperErrors.timedOut(connection.servers(), "multi");
+                throw ZooKeeperErrors.timedOut(sessions.servers(), "multi");
             }
         }
         try {
-            Session session = connection.session(deadline);
+            Session session = sessions.session(deadline);
             Round round = lastRound;
             if (round == null
                     || round.session() != session
@@ -111,7 +113,7 @@ final class ZooKeeperRenewer {
         if (!hold.extendFrom(leaseStart) && !isRecent(leaseStart, hold.lease(), 3)) {
             // Held would make the next renewal due at once, in a loop. Unknown is retried after a delay.
             return new HoldState.Unknown(ZooKeeperErrors.unavailable(
-                    connection.servers(),
+                    sessions.servers(),
                     "after a pause, leases cannot be extended until the leader has learned of the client's activity",
                     null));
         }
@@ -137,7 +139,7 @@ final class ZooKeeperRenewer {
         Confirmation confirmation = session.beforeWrite();
         Code code = check(session, List.of(node.path()), deadline);
         if (code != Code.OK) {
-            throw ZooKeeperErrors.failed(connection.servers(), "multi", code);
+            throw ZooKeeperErrors.failed(sessions.servers(), "multi", code);
         }
         return leaseStart(session, confirmation, lease);
     }
@@ -161,7 +163,7 @@ final class ZooKeeperRenewer {
                     break;
                 }
                 if (code != Code.NONODE) {
-                    throw ZooKeeperErrors.failed(connection.servers(), "multi", code);
+                    throw ZooKeeperErrors.failed(sessions.servers(), "multi", code);
                 }
                 Set<String> missing = findMissing(session, batch, deadline);
                 missing.forEach(session::removeNode);
@@ -172,7 +174,7 @@ final class ZooKeeperRenewer {
 
     private Code check(Session session, List<String> paths, long deadline)
             throws BackendException, InterruptedException {
-        return connection.await(sendCheck(session, paths), deadline, "multi").code();
+        return sessions.await(sendCheck(session, paths), deadline, "multi").code();
     }
 
     /** Sends a transaction that succeeds if the session is alive and all paths exist. */
@@ -186,7 +188,7 @@ final class ZooKeeperRenewer {
         paths.forEach(path -> stats.put(path, session.stat(path)));
         Set<String> missing = new HashSet<>();
         for (Map.Entry<String, CompletableFuture<Response<Stat>>> entry : stats.entrySet()) {
-            if (connection.await(entry.getValue(), deadline, "exists").code() == Code.NONODE) {
+            if (sessions.await(entry.getValue(), deadline, "exists").code() == Code.NONODE) {
                 missing.add(entry.getKey());
             }
         }

@@ -9,30 +9,19 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 
-/** Starts one server per test class, and opens clients with a session timeout of three seconds. */
+/** Shares one server among the test classes, and opens clients whose sessions outlast a slow machine. */
 abstract class SingleServerFixture {
+    /** The lease of a request, and the session timeout in tests that wait for a session to expire. */
     static final Duration SESSION = Duration.ofSeconds(3);
+
     static final LockRequest ANY = LockRequest.of("any").lease(SESSION);
     private static final AtomicInteger NUMBER = new AtomicInteger();
 
-    static Ensemble server;
-
-    @BeforeAll
-    static void start() {
-        server = Ensemble.start(1);
-    }
-
-    @AfterAll
-    static void stop() {
-        server.close();
-    }
+    static final Ensemble server = Ensemble.start(1);
 
     static String uri(String rest) {
-        return "zookeeper://" + server.servers() + rest + (rest.contains("?") ? "&" : "?") + "session-timeout="
-                + SESSION.toMillis() + "ms";
+        return "zookeeper://" + server.servers() + rest + (rest.contains("?") ? "&" : "?") + "session-timeout=20s";
     }
 
     static LockClient open() {
@@ -44,8 +33,7 @@ abstract class SingleServerFixture {
     }
 
     static LockClient open(Link link, String options) {
-        return open("zookeeper://" + LockOptions.show(link.address()) + "?session-timeout=" + SESSION.toMillis() + "ms"
-                + options);
+        return open("zookeeper://" + LockOptions.show(link.address()) + "?session-timeout=20s" + options);
     }
 
     static CuratorFramework curator(int sessionMillis) {
@@ -59,7 +47,7 @@ abstract class SingleServerFixture {
         return LockClient.open(
                 ZooKeeperLockProvider.on(curator),
                 LockOptions.builder("zookeeper")
-                        .option("operation-timeout", "500ms")
+                        .option("operation-timeout", "1s")
                         .option("close-timeout", "500ms")
                         .build());
     }

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.Timeout;
 class ZooKeeperConnectionIT extends SingleServerFixture {
 
     @Test
+    @Tag("full")
     void leaseSurvivesAReconnectPastUnresponsiveServers() throws Exception {
         try (Link link = Link.to(() -> server.nodes().get(0).address());
                 // These accept connections but never respond.
@@ -185,6 +186,7 @@ class ZooKeeperConnectionIT extends SingleServerFixture {
     }
 
     @Test
+    @Tag("full")
     void randomResetsEndAsGrantedOrUnavailable() throws Exception {
         String lock = name();
         Random random = new Random(11);

@@ -19,12 +19,14 @@ import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
@@ -50,12 +52,16 @@ class ZooKeeperGuaranteesIT {
 
     @BeforeAll
     static void start() {
-        ensemble = Ensemble.start(
-                3,
-                container -> container.withEnv(
-                        "SERVER_JVMFLAGS",
-                        container.getEnvMap().get("SERVER_JVMFLAGS")
-                                + " -Dzookeeper.DigestAuthenticationProvider.superDigest=" + SUPERUSER.getId()));
+        ensemble = Ensemble.start(3, container -> {
+            container.withEnv(
+                    "SERVER_JVMFLAGS",
+                    container.getEnvMap().get("SERVER_JVMFLAGS")
+                            + " -Dzookeeper.DigestAuthenticationProvider.superDigest=" + SUPERUSER.getId());
+            if ("3".equals(container.getEnvMap().get("ZOO_MY_ID"))) {
+                // Servers disagree like this during a rolling configuration change.
+                container.withEnv("ZOO_CFG_EXTRA", "maxSessionTimeout=3000 dataLogDir=/data/log");
+            }
+        });
     }
 
     @AfterAll
@@ -104,10 +110,41 @@ class ZooKeeperGuaranteesIT {
 
     @Test
     void deadHolderBoundIsReportedWithItsCondition() {
-        try (LockClient client = Ensemble.open(ensemble.servers(), SESSION)) {
+        try (LockClient client = Ensemble.open(address(0) + "," + address(1), SESSION)) {
             assertThat(client.guarantees().orphanBound()).isEqualTo(Duration.ofSeconds(30));
             assertThat(client.assumptions())
                     .anySatisfy(assumption -> assertThat(assumption).contains("election", "30000 ms"));
+        }
+    }
+
+    private static LockClient open(String server, Duration session) {
+        return LockClient.open(
+                new ZooKeeperLockProvider(),
+                LockOptions.parse("zookeeper://" + server + "?session-timeout=" + session.toSeconds() + "s"));
+    }
+
+    @Test
+    void leaseEndsWhenTheSessionMovesToAServerWithAShorterTimeout() throws Exception {
+        Node strict = ensemble.nodes().get(2);
+        Node first = ensemble.nodes().get(0);
+        AtomicBoolean moved = new AtomicBoolean();
+        try (Link link = Link.to(() -> (moved.get() ? strict : first).address());
+                LockClient ours = open(LockOptions.show(link.address()), SESSION);
+                LockClient other = open(address(1), Duration.ofSeconds(4))) {
+            Lease held = ours.acquire(LockRequest.of("x").lease(SESSION));
+            assertThat(held.remaining()).isGreaterThan(Duration.ofSeconds(10));
+            moved.set(true);
+            link.cut();
+            link.mend();
+            ours.acquire(LockRequest.of("y").fixedLease(Duration.ofSeconds(2))).close();
+            assertThat(Ensemble.command(strict.published(), "cons")).contains("sid=0x");
+            link.hold();
+            try (Lease next = other.acquire(
+                    LockRequest.of("x").lease(Duration.ofSeconds(4)).waitUpTo(Duration.ofSeconds(30)))) {
+                assertThat(held.isHeld()).isFalse();
+                assertThat(next.token()).isGreaterThan(held.token());
+            }
+            link.mend();
         }
     }
 

@@ -12,6 +12,7 @@ import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.support.NameHashing;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -105,13 +106,13 @@ class ZooKeeperLockIT extends SingleServerFixture {
 
     @Test
     void handoffCostIsIndependentOfTheQueueLength() throws Exception {
-        double few = packetsPerHandoff(5);
-        double many = packetsPerHandoff(25);
-        System.out.printf("packets per handoff: %.1f with 5 clients waiting, %.1f with 25%n", few, many);
+        double few = packetsPerGrant(5);
+        double many = packetsPerGrant(25);
+        System.out.printf("packets per grant: %.1f with 5 clients waiting, %.1f with 25%n", few, many);
         assertThat(many).isLessThan(9).isLessThan(few * 1.3 + 1);
     }
 
-    private static double packetsPerHandoff(int clients) throws Exception {
+    private static double packetsPerGrant(int clients) throws Exception {
         String x = name();
         List<LockClient> all = new ArrayList<>();
         ExecutorService pool = Executors.newFixedThreadPool(clients);
@@ -199,25 +200,28 @@ class ZooKeeperLockIT extends SingleServerFixture {
                 LockClient other = open()) {
             for (int round = 0; round < 60; round++) {
                 CompletableFuture<Thread> running = new CompletableFuture<>();
-                CompletableFuture<Boolean> ended = new CompletableFuture<>();
+                CompletableFuture<Void> interruptSent = new CompletableFuture<>();
                 Lease before = round % 2 == 0 ? null : other.acquire(request(x));
-                Wait.TIME.execute(() -> {
+                CompletableFuture<String> outcome = Background.start(() -> {
                     running.complete(Thread.currentThread());
                     try {
                         client.acquire(request(x)).close();
-                        ended.complete(true);
                     } catch (InterruptedException e) {
-                        ended.complete(false);
+                        return "thrown";
                     }
+                    interruptSent.join();
+                    return Thread.interrupted() ? "granted" : "swallowed";
                 });
                 // Varies the instant of the interrupt.
                 Wait.pass(Duration.ofNanos(round * 60_000L));
                 running.join().interrupt();
-                assertThat(ended.get(5, TimeUnit.SECONDS)).isIn(true, false);
+                interruptSent.complete(null);
+                assertThat(outcome.get(20, TimeUnit.SECONDS))
+                        .isIn(before == null ? List.of("thrown", "granted") : List.of("thrown"));
                 if (before != null) {
                     before.close();
                 }
-                other.acquire(request(x).waitUpTo(Duration.ofSeconds(5))).close();
+                other.acquire(request(x).waitUpTo(Duration.ofSeconds(20))).close();
             }
             Wait.until("no contender is left", () -> contenders(x) == 0);
         }

@@ -18,11 +18,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests an ensemble of three that loses servers. */
 @Timeout(150)
+@Tag("full")
 class ZooKeeperNodeLossIT extends EnsembleFixture {
     @Test
     void holderKeepsItsLockThroughTheLossOfAnyServer() throws Exception {

@@ -6,6 +6,10 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.testing.RefusingTime;
+import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -98,6 +102,33 @@ class ZooKeeperParentCleanupIT {
             assertThat(lockOnce(client, "again")).isGreaterThan(before);
             mutex.release();
         }
+    }
+
+    @Test
+    void sweepsResumeAfterATimerAndATaskWereRefused() throws Exception {
+        RefusingTime time = new RefusingTime();
+        // The heartbeat of this session is too slow to be refused in the cleaner's place.
+        String uri = "zookeeper://" + server.servers() + "?namespace=refused&session-timeout=60s";
+        LockBackend backend = new ZooKeeperLockProvider().open(LockOptions.parse(uri), time);
+        try {
+            time.refuseTimers();
+            for (int i = 0; i <= LEFT; i++) {
+                lockOnce(backend, "new-" + i);
+            }
+            time.recoverAfterARefusal();
+            time.refuseTasks();
+            lockOnce(backend, "last");
+            time.recoverAfterARefusal();
+
+            Wait.until("the idle parents are deleted", () -> parents("refused").size() <= LEFT);
+        } finally {
+            backend.close();
+        }
+    }
+
+    private static void lockOnce(LockBackend backend, String name) throws Exception {
+        var granted = (AcquireResult.Granted) backend.acquire(TestAttempt.of(name), Wait.inMillis(10_000));
+        granted.hold().release(Wait.inMillis(10_000));
     }
 
     @Test

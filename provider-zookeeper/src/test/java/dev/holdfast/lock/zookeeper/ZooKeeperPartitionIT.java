@@ -17,11 +17,13 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests holders that are partitioned from the ensemble, or whose server is. */
 @Timeout(150)
+@Tag("full")
 class ZooKeeperPartitionIT extends EnsembleFixture {
     private static final int LOCKS = 50;
 

@@ -10,8 +10,12 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.Hold;
+import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,6 +27,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
 import org.apache.zookeeper.ZooKeeper;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +36,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests how leases depend on their session. */
 @Timeout(120)
 class ZooKeeperSessionIT extends SingleServerFixture {
+    private static String shortSessionAt(String servers) {
+        return "zookeeper://" + servers + "?session-timeout=" + SESSION.toMillis() + "ms";
+    }
+
     @Test
     void endedSessionLosesEachLeaseOnceAndIsReplaced() throws Exception {
         try (CuratorFramework curator = curator(6000)) {
@@ -73,11 +82,12 @@ class ZooKeeperSessionIT extends SingleServerFixture {
     }
 
     @Test
+    @Tag("full")
     void holderThatDiesDuringAnOutageBlocksForOneMoreTimeout() throws Exception {
         String x = name();
         try (Link link = link();
-                LockClient other = open()) {
-            LockClient dead = open(link, "&close-timeout=0s");
+                LockClient other = open(shortSessionAt(server.servers()))) {
+            LockClient dead = open(shortSessionAt(LockOptions.show(link.address())) + "&close-timeout=0s");
             Lease held = dead.acquire(request(x));
             server.nodes().get(0).kill();
             link.cut();
@@ -95,6 +105,7 @@ class ZooKeeperSessionIT extends SingleServerFixture {
     /** Without evidence of the new connection, the lease would be capped by the last request before the outage. */
     @ParameterizedTest(name = "shared Curator: {0}")
     @ValueSource(booleans = {false, true})
+    @Tag("full")
     void firstAttemptAfterALongOutageIsGranted(boolean shared) throws Exception {
         try (Link link = link();
                 CuratorFramework curator = CuratorFrameworkFactory.newClient(
@@ -102,7 +113,7 @@ class ZooKeeperSessionIT extends SingleServerFixture {
             if (shared) {
                 curator.start();
             }
-            try (LockClient client = shared ? on(curator) : open(link, "")) {
+            try (LockClient client = shared ? on(curator) : open(shortSessionAt(LockOptions.show(link.address())))) {
                 link.cut();
                 Wait.pass(SESSION.plusSeconds(1));
                 link.mend();
@@ -121,8 +132,9 @@ class ZooKeeperSessionIT extends SingleServerFixture {
     }
 
     @Test
+    @Tag("full")
     void oneWriteRenewsAllLeases() throws Exception {
-        try (LockClient client = open()) {
+        try (LockClient client = open(shortSessionAt(server.servers()))) {
             List<Lease> leases = new ArrayList<>();
             for (int i = 0; i < 100; i++) {
                 leases.add(client.acquire(request("renewed-" + i)));
@@ -140,7 +152,7 @@ class ZooKeeperSessionIT extends SingleServerFixture {
 
     @Test
     void renewedLeaseAboveTheSessionTimeoutIsRefused() throws Exception {
-        try (LockClient client = open()) {
+        try (LockClient client = open(shortSessionAt(server.servers()))) {
             assertThatThrownBy(() -> client.acquire(LockRequest.of("x").lease(SESSION.plusMillis(1))))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageContaining("3001 ms")
@@ -154,8 +166,9 @@ class ZooKeeperSessionIT extends SingleServerFixture {
     }
 
     @Test
+    @Tag("full")
     void fixedLeaseMayExceedTheSessionTimeout() throws Exception {
-        try (LockClient client = open();
+        try (LockClient client = open(shortSessionAt(server.servers()));
                 LockClient other = open()) {
             long from = Wait.TIME.nanoTime();
             Lease lease = client.acquire(LockRequest.of("fixed").fixedLease(Duration.ofSeconds(5)));
@@ -183,7 +196,51 @@ class ZooKeeperSessionIT extends SingleServerFixture {
             // Longer than the lease, but much shorter than the validity of a renewed lease.
             Wait.pass(Duration.ofMillis(300));
             held.close();
-            assertThat(waiting.get(5, TimeUnit.SECONDS).token()).isEqualTo(queuedToken);
+            assertThat(waiting.get(20, TimeUnit.SECONDS).token()).isEqualTo(queuedToken);
+        }
+    }
+
+    private static Hold granted(LockBackend backend, String name) throws Exception {
+        return ((AcquireResult.Granted) backend.acquire(TestAttempt.of(name), Wait.inMillis(10_000))).hold();
+    }
+
+    @Test
+    void lockThatIsLeftToExpireOutlastsItsClientUntilTheSessionTimesOut() throws Exception {
+        String x = name();
+        Duration remaining = SESSION.dividedBy(2);
+        try (LockClient other = open()) {
+            LockBackend backend =
+                    new ZooKeeperLockProvider().open(LockOptions.parse(shortSessionAt(server.servers())), Wait.TIME);
+            Hold hold = granted(backend, x);
+            long from = Wait.TIME.nanoTime();
+
+            assertThat(hold.expireAfter(remaining, Wait.inMillis(10_000))).isTrue();
+            backend.close();
+
+            other.acquire(request(x).waitUpTo(Duration.ofSeconds(30))).close();
+            assertThat(Wait.since(from)).isGreaterThanOrEqualTo(remaining);
+        }
+    }
+
+    @ParameterizedTest(name = "shared Curator: {0}")
+    @ValueSource(booleans = {false, true})
+    void lockIsNotLeftToASessionThatEndsTooEarlyOrNever(boolean shared) throws Exception {
+        String x = name();
+        try (CuratorFramework curator = curator(60_000)) {
+            LockBackend backend = shared
+                    ? ZooKeeperLockProvider.on(curator)
+                            .open(LockOptions.builder("zookeeper").build(), Wait.TIME)
+                    : new ZooKeeperLockProvider()
+                            .open(
+                                    LockOptions.parse("zookeeper://" + server.servers() + "?session-timeout=60s"),
+                                    Wait.TIME);
+            Duration remaining = Duration.ofSeconds(shared ? 1 : 61);
+
+            assertThat(granted(backend, x).expireAfter(remaining, Wait.inMillis(10_000)))
+                    .isFalse();
+            backend.close();
+
+            Wait.until("the znode is deleted", () -> contenders(x) == 0);
         }
     }
 }

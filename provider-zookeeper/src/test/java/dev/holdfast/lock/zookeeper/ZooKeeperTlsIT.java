@@ -32,6 +32,7 @@ import org.testcontainers.images.builder.Transferable;
 
 /** Tests TLS connections with valid and invalid certificates. */
 @Timeout(60)
+@Tag("full")
 class ZooKeeperTlsIT {
     private static final int PORT = 2281;
 
@@ -147,7 +148,6 @@ class ZooKeeperTlsIT {
 
     /** ZooKeeper's client uses a different socket implementation for TLS. Its own read timeout is 40 s here. */
     @Test
-    @Tag("full")
     void silentlyDroppedTlsConnectionIsReplaced() throws Exception {
         CertificateAuthority ca = CertificateAuthority.create(dir, "natCa");
         try (Ensemble server = server(ca.issueRsa("natServer", "localhost"), ca);

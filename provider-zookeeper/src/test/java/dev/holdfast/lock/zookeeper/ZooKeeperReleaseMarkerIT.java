@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests when a notification grants a lock, and when the waiter has to list the queue. */
 @Timeout(120)
-class ZooKeeperHandoffIT extends SingleServerFixture {
+class ZooKeeperReleaseMarkerIT extends SingleServerFixture {
     private final String lock = name();
     private final String parent = "/holdfast/" + lock;
     private final AtomicInteger listings = new AtomicInteger();

@@ -2,8 +2,10 @@ package dev.holdfast.lock.zookeeper;
 
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.state.ConnectionStateListener;
@@ -16,7 +18,10 @@ import org.jspecify.annotations.Nullable;
  * Provides the current {@link Session} and waits for responses. Curator connects, and replaces a session that has
  * ended. This class is thread-safe.
  */
-final class Connection {
+final class SessionManager {
+    /** Curator reports no change of state when it is reset, or after an error has ended its notification thread. */
+    private static final long STATE_POLL_INTERVAL = Duration.ofMillis(250).toNanos();
+
     private final CuratorClient client;
     private final CuratorFramework curator;
     private final String servers;
@@ -24,7 +29,7 @@ final class Connection {
     private final TimeSource time;
     private final Consumer<Session> onConnect;
     private final ConnectionStateListener listener = (c, state) -> stateChanged();
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex lock = new Mutex();
     private volatile boolean closed;
     private volatile @Nullable Session current;
     private volatile CompletableFuture<Void> nextStateChange = new CompletableFuture<>();
@@ -34,7 +39,7 @@ final class Connection {
      *
      * @param onConnect runs on any thread, at least once after each connect and reconnect; must not block
      */
-    Connection(
+    SessionManager(
             CuratorClient client,
             String servers,
             ConnectionWatchdog watchdog,
@@ -71,7 +76,8 @@ final class Connection {
             if (session != null) {
                 return session;
             }
-            if (!time.await(stateChange, deadline)) {
+            if (!time.await(stateChange, Deadlines.earlier(deadline, time.nanoTime() + STATE_POLL_INTERVAL))
+                    && Deadlines.hasPassed(time, deadline)) {
                 ZooKeeper handle = liveHandle();
                 boolean readOnly = handle != null && handle.getState() == ZooKeeper.States.CONNECTEDREADONLY;
                 String detail = readOnly ? "; the client's server is read-only until it rejoins a quorum" : "";
@@ -134,6 +140,26 @@ final class Connection {
         }
     }
 
+    /**
+     * Gives up an owned session whose client library has stopped working. The holders are told first, and the servers
+     * then expire the session.
+     */
+    void replaceDeadSession() {
+        if (!client.isOwned() || closed) {
+            return;
+        }
+        Session session = current;
+        if (session != null) {
+            session.end();
+        }
+        try {
+            curator.getZookeeperClient().reset();
+        } catch (Exception e) {
+            System.getLogger(SessionManager.class.getPackageName())
+                    .log(System.Logger.Level.DEBUG, "Opening a new session failed; the heartbeat retries", e);
+        }
+    }
+
     private void stateChanged() {
         Session session = current;
         if (session != null && !session.handle().getState().isAlive()) {
@@ -150,12 +176,7 @@ final class Connection {
     /** Waits for a response, whatever its result code. */
     <T> Response<T> await(CompletableFuture<Response<T>> response, long deadline, String operation)
             throws BackendException, InterruptedException {
-        return await(response, time.nanoTime(), deadline, operation);
-    }
-
-    /** Waits for a response that has been outstanding since {@code sentAt}, whatever its result code. */
-    <T> Response<T> await(CompletableFuture<Response<T>> response, long sentAt, long deadline, String operation)
-            throws BackendException, InterruptedException {
+        long sentAt = time.nanoTime();
         if (!time.await(response, deadline)) {
             watchdog.watch(response, sentAt);
             throw ZooKeeperErrors.timedOut(servers, operation);
@@ -181,7 +202,7 @@ final class Connection {
         return response.code() == Code.NONODE ? null : value(response, "exists");
     }
 
-    /** Ends an owned session. In a shared session, removes the backend's znodes and watches in the background. */
+    /** Closes an owned client. In a shared session, removes the backend's znodes and watches in the background. */
     void close() {
         curator.getConnectionStateListenable().removeListener(listener);
         closed = true;

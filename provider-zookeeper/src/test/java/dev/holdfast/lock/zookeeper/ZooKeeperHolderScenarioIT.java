@@ -1,0 +1,19 @@
+package dev.holdfast.lock.zookeeper;
+
+import dev.holdfast.lock.testing.HolderScenario;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Tests that trouble in the holder's own process costs it no lock unnoticed. */
+@Tag("full")
+class ZooKeeperHolderScenarioIT {
+    @ParameterizedTest
+    @EnumSource(HolderScenario.class)
+    void holderSurvives(HolderScenario scenario) throws Exception {
+        // The scenario leaves its znodes behind.
+        try (Ensemble server = Ensemble.start(1)) {
+            scenario.assertSurvived("zookeeper://" + server.servers() + "?session-timeout=6s");
+        }
+    }
+}
