@@ -91,7 +91,7 @@ class LoweredGuaranteesTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aHandoverThatArrivesWithLoweredGuaranteesIsReleasedAndRefused() throws Exception {
+    void aHandoffThatArrivesWithLoweredGuaranteesIsReleasedAndRefused() throws Exception {
         provider.handing = (memory, from, to, deadline) -> {
             Optional<AcquireResult.Granted> granted = memory.handOver(from, to, deadline);
             lower();

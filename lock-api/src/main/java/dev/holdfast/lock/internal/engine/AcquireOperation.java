@@ -63,7 +63,7 @@ final class AcquireOperation extends Repairable {
     private final long deadline;
     private final RetryPolicy retries;
 
-    private Attempt attempt;
+    private LockAttempt attempt;
     /** The place in the local queue, until the operation has left it or taken its turn. */
     private @Nullable Waiter waiter;
 
@@ -102,7 +102,7 @@ final class AcquireOperation extends Repairable {
                 reentrant ? request.resolveOwner() : null,
                 Thread.currentThread().getId(),
                 events);
-        this.attempt = new Attempt(context.ids(), caller, effectiveLease, waitNanos > 0);
+        this.attempt = new LockAttempt(context.ids(), caller, effectiveLease, waitNanos > 0);
     }
 
     /** Returns the lease, or null if the lock was busy until the end of the wait. */
@@ -174,7 +174,7 @@ final class AcquireOperation extends Repairable {
         if (admission instanceof Admission.Reentered reentered) {
             lease = context.grants().acceptReentry(reentered.handle());
         } else if (admission == Admission.Rejected.CLOSED) {
-            throw Failures.clientClosed(context.config());
+            throw EngineErrors.clientClosed(context.config());
         }
         return State.DONE;
     }
@@ -196,7 +196,7 @@ final class AcquireOperation extends Repairable {
             return endWithoutTurn(queued);
         }
         if (!receiveTurn(queued)) {
-            throw Failures.clientClosed(context.config());
+            throw EngineErrors.clientClosed(context.config());
         }
         if (inGracePeriod) {
             giveUpTurn();
@@ -237,7 +237,7 @@ final class AcquireOperation extends Repairable {
 
     private State request() throws InterruptedException {
         if (table.isClosed()) {
-            throw Failures.clientClosed(context.config());
+            throw EngineErrors.clientClosed(context.config());
         }
         if (place == null && retries.isExhausted()) {
             return endWait(retries.failure());
@@ -257,7 +257,7 @@ final class AcquireOperation extends Repairable {
                 attempt.recordUnknownOutcome(time.nanoTime());
             }
             place = null;
-            if (!Failures.isRetryable(e)) {
+            if (!EngineErrors.isRetryable(e)) {
                 throw translate(e);
             }
             retries.recordFailure(e);
@@ -315,7 +315,7 @@ final class AcquireOperation extends Repairable {
         }
         // The retry needs a new owner ID, or the background release could free its lock.
         context.cleanup().release(attempt, grant.hold());
-        Attempt replacement = new Attempt(context.ids(), caller, attempt.lease(), attempt.mayQueue());
+        LockAttempt replacement = new LockAttempt(context.ids(), caller, attempt.lease(), attempt.mayQueue());
         table.replace(entry(), attempt, replacement);
         attempt = replacement;
         retries.recordExpiredGrant(attempt.lease());
@@ -381,7 +381,7 @@ final class AcquireOperation extends Repairable {
     }
 
     private LockException translate(BackendException failure) {
-        return Failures.translate(
+        return EngineErrors.translate(
                 failure.kind() == BackendException.Kind.REFUSED
                         ? "The request for lock " + Names.quoted(attempt.name()) + " was refused"
                         : cannotAcquire(),

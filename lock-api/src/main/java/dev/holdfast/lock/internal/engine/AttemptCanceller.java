@@ -24,7 +24,7 @@ final class AttemptCanceller {
      * Passes the attempt's queue position to the next local waiter if possible. Otherwise leaves the server's queue and
      * gives the turn back. Work that does not fit into the caller's grace period continues in the background.
      */
-    void cancel(LockEntry entry, Attempt attempt, @Nullable Place place, long tokenFloor, long waitDeadline) {
+    void cancel(LockEntry entry, LockAttempt attempt, @Nullable Place place, long tokenFloor, long waitDeadline) {
         if (place != null && table.passPosition(entry, new QueuePosition(attempt, place, tokenFloor))) {
             return;
         }
@@ -36,7 +36,7 @@ final class AttemptCanceller {
         table.leave(entry, attempt);
     }
 
-    private void leaveQueue(Attempt attempt, Place place, long waitDeadline) {
+    private void leaveQueue(LockAttempt attempt, Place place, long waitDeadline) {
         long now = time.nanoTime();
         long budget = Math.min(operationTimeout, Math.min(RetryPolicy.GRACE, waitDeadline - now + RetryPolicy.GRACE));
         if (budget > 0 && tryLeave(attempt, place, now + budget)) {
@@ -52,7 +52,7 @@ final class AttemptCanceller {
         }
     }
 
-    private static boolean tryLeave(Attempt attempt, Place place, long deadline) {
+    private static boolean tryLeave(LockAttempt attempt, Place place, long deadline) {
         boolean interrupted = Thread.interrupted();
         try {
             place.leave(deadline);

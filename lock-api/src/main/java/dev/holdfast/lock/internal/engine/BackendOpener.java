@@ -30,7 +30,7 @@ record BackendOpener(LockProvider provider, EngineConfig config, List<Require> r
     }
 
     /** Opens the backend. A failure leaves nothing open. */
-    Connection open(BiFunction<LockBackend, Observed, Connection> wiring) throws BackendException {
+    OpenBackend open(BiFunction<LockBackend, Observed, OpenBackend> wiring) throws BackendException {
         LockBackend backend = provider.open(optionsWithAllRequirements(), config.time());
         try {
             // A provider normally reports problems with the common options together with its own. This is the fallback.
@@ -40,7 +40,7 @@ record BackendOpener(LockProvider provider, EngineConfig config, List<Require> r
             warnIfAdvisoryUnmet(observed);
             return wiring.apply(backend, observed);
         } catch (RuntimeException | Error e) {
-            Failures.logIfThrown("Closing the backend", backend::close);
+            EngineErrors.logIfThrown("Closing the backend", backend::close);
             throw e;
         }
     }

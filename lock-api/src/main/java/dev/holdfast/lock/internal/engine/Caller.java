@@ -4,7 +4,7 @@ import dev.holdfast.lock.internal.event.EventSequencer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The acquire call on whose behalf an {@link Attempt} is made.
+ * The acquire call on whose behalf a {@link LockAttempt} is made.
  *
  * @param owner the owner for reentrancy, or null if the call is not reentrant
  * @param threadId the calling thread, used only to explain a self-deadlock

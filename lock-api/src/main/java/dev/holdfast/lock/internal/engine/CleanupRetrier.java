@@ -54,7 +54,7 @@ final class CleanupRetrier {
     }
 
     /** Releases a granted lock, until the server confirms the release or the lease has expired. */
-    void release(Attempt attempt, Hold hold) {
+    void release(LockAttempt attempt, Hold hold) {
         start(new Task(attempt, hold, null));
     }
 
@@ -63,7 +63,7 @@ final class CleanupRetrier {
      *
      * @param place its position in the server's queue, if the caller had no time to leave it
      */
-    void abandon(Attempt attempt, @Nullable Place place) {
+    void abandon(LockAttempt attempt, @Nullable Place place) {
         start(new Task(attempt, null, place));
     }
 
@@ -136,7 +136,7 @@ final class CleanupRetrier {
     }
 
     private boolean tryRelease(Task task, Hold hold) throws BackendException, InterruptedException {
-        Attempt attempt = task.attempt;
+        LockAttempt attempt = task.attempt;
         HeldLock lock = attempt.heldLock();
         if (lock != null) {
             time.await(lock.whenListenersReturned(), task.startedAt + LISTENER_HEAD_START);
@@ -160,12 +160,12 @@ final class CleanupRetrier {
     }
 
     /** Only a lease expires by itself. A lock that is held by a session or a connection needs an explicit release. */
-    private boolean hasExpired(Attempt attempt) {
+    private boolean hasExpired(LockAttempt attempt) {
         return holdModel == HoldModel.LEASE && Deadlines.hasPassed(time, attempt.expiresOnServerAt());
     }
 
     private final class Task extends Repairable implements Runnable {
-        final Attempt attempt;
+        final LockAttempt attempt;
         /** The hold to release, or null if the attempt is to be abandoned. */
         final @Nullable Hold hold;
 
@@ -176,7 +176,7 @@ final class CleanupRetrier {
         final long startedAt = time.nanoTime();
         volatile long delay = FIRST_DELAY;
 
-        Task(Attempt attempt, @Nullable Hold hold, @Nullable Place place) {
+        Task(LockAttempt attempt, @Nullable Hold hold, @Nullable Place place) {
             this.attempt = attempt;
             this.hold = hold;
             this.placeToLeave = new AtomicReference<>(place);

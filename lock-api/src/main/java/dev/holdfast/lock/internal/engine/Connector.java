@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class Connector {
     /** Opens the backend and checks the requirements. A failure leaves nothing open. */
     interface Opener {
-        Connection open() throws BackendException;
+        OpenBackend open() throws BackendException;
     }
 
     private final EngineConfig config;
@@ -25,7 +25,7 @@ final class Connector {
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
     // Written under this object's monitor, which is never held while blocking.
-    private volatile @Nullable Connection connection;
+    private volatile @Nullable OpenBackend connection;
     /** The latest attempt. It completes with its failure, or with null. */
     private CompletableFuture<@Nullable Throwable> attempt = CompletableFuture.completedFuture(null);
 
@@ -37,14 +37,14 @@ final class Connector {
 
     /** Connects on the calling thread. */
     void connectNow() throws BackendException {
-        Connection opened = opener.open();
+        OpenBackend opened = opener.open();
         synchronized (this) {
             if (!closed.isDone()) {
                 connection = opened;
                 return;
             }
         }
-        Failures.logIfThrown("Closing the backend", opened.backend()::close);
+        EngineErrors.logIfThrown("Closing the backend", opened.backend()::close);
     }
 
     /** Returns the attempt in progress, and starts one if there is none and one is needed. */
@@ -78,18 +78,18 @@ final class Connector {
 
     /** Returns the connection, or null if there is none yet. */
     @Nullable
-    Connection current() {
+    OpenBackend current() {
         return connection;
     }
 
     /** Returns the connection. If there is none yet, retries like an acquire that began at {@code startedAt}. */
-    Connection await(long startedAt, long waitNanos) throws InterruptedException {
-        Connection open = connection;
+    OpenBackend await(long startedAt, long waitNanos) throws InterruptedException {
+        OpenBackend open = connection;
         return open != null ? open : connect(new RetryPolicy(time, config.operationTimeout(), startedAt, waitNanos));
     }
 
     @SuppressWarnings("ReferenceEquality") // each attempt has its own future
-    private Connection connect(RetryPolicy retries) throws InterruptedException {
+    private OpenBackend connect(RetryPolicy retries) throws InterruptedException {
         // An attempt that began before this call says little about the servers' present state.
         CompletableFuture<@Nullable Throwable> earlier;
         synchronized (this) {
@@ -98,9 +98,9 @@ final class Connector {
         while (true) {
             CompletableFuture<@Nullable Throwable> joined = connectInBackground();
             boolean ended = time.awaitAny(retries.firstResponseDeadline(), joined, closed);
-            Connection open = connection;
+            OpenBackend open = connection;
             if (closed.isDone()) {
-                throw Failures.clientClosed(config);
+                throw EngineErrors.clientClosed(config);
             }
             if (open != null) {
                 return open;
@@ -121,21 +121,21 @@ final class Connector {
 
     /** Returns the failure if a retry may succeed, and throws it otherwise. */
     private BackendException retryable(Throwable failure) {
-        if (failure instanceof BackendException backend && Failures.isRetryable(backend)) {
+        if (failure instanceof BackendException backend && EngineErrors.isRetryable(backend)) {
             return backend;
         }
-        throw Failures.translateLazyOpen("Cannot open " + config.options(), failure);
+        throw EngineErrors.translateLazyOpen("Cannot open " + config.options(), failure);
     }
 
     private LockException notConnected(@Nullable BackendException failure) {
         String operation = "Cannot open " + config.options();
         return failure != null
-                ? Failures.translate(operation, failure)
+                ? EngineErrors.translate(operation, failure)
                 : new LockUnavailableException(operation + ": no response within the wait limit", null, Map.of());
     }
 
     /** Ends all waits and prevents a connection from being published. Returns the connection, if there is one. */
-    synchronized @Nullable Connection close() {
+    synchronized @Nullable OpenBackend close() {
         closed.complete(null);
         return connection;
     }

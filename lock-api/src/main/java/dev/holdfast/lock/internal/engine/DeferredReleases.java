@@ -106,7 +106,7 @@ final class DeferredReleases {
                 return true;
             }
         } catch (BackendException | RuntimeException e) {
-            reason = Failures.describe(e);
+            reason = EngineErrors.describe(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             reason = "the thread was interrupted";

@@ -40,7 +40,11 @@ final class GrantAcceptor {
      * @param tokenFloor the highest token that the client had received before it requested this grant
      */
     Lease accept(
-            LockEntry entry, Attempt attempt, AcquireResult.Granted grant, LeaseValidity validity, long tokenFloor) {
+            LockEntry entry,
+            LockAttempt attempt,
+            AcquireResult.Granted grant,
+            LeaseValidity validity,
+            long tokenFloor) {
         try {
             // In this order, a grant from a server that no longer qualifies cannot start a new token series.
             guarantees.requireMet();
@@ -78,12 +82,12 @@ final class GrantAcceptor {
      */
     private Lease deliver(HeldLock lock, LeaseHandle handle) {
         if (table.isClosed()) {
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
         guarantees.requireMet();
         Lease lease = leaks.newLease(handle);
         if (!lock.markDelivered() && table.isClosed()) {
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
         return lease;
     }

@@ -43,7 +43,7 @@ final class HeldLock extends Repairable {
     private final TimeSource time;
     private final Releaser releaser;
     private final LockEntry entry;
-    private final Attempt attempt;
+    private final LockAttempt attempt;
     private final Hold hold;
     private final LeaseValidity validity;
     private final long minimumHoldUntil;
@@ -69,7 +69,13 @@ final class HeldLock extends Repairable {
     int scheduleIndex = RenewalSchedule.NOT_SCHEDULED;
     long dueAt;
 
-    HeldLock(TimeSource time, Releaser releaser, LockEntry entry, Attempt attempt, Hold hold, LeaseValidity validity) {
+    HeldLock(
+            TimeSource time,
+            Releaser releaser,
+            LockEntry entry,
+            LockAttempt attempt,
+            Hold hold,
+            LeaseValidity validity) {
         this.time = time;
         this.releaser = releaser;
         this.entry = entry;
@@ -83,7 +89,7 @@ final class HeldLock extends Repairable {
         return entry;
     }
 
-    Attempt attempt() {
+    LockAttempt attempt() {
         return attempt;
     }
 

@@ -70,7 +70,7 @@ final class LeaseValidity {
                     "no renewal was confirmed in time"
                             + (renewalFailure == null
                                     ? ""
-                                    : "; the last renewal failed: " + Failures.describe(renewalFailure)));
+                                    : "; the last renewal failed: " + EngineErrors.describe(renewalFailure)));
         }
         if (request.renewed() || request.maxHoldNanos() < lease.toNanos()) {
             return new LeaseLoss(LeaseLoss.Cause.MAX_HOLD, "the maximum hold time was reached");

@@ -86,16 +86,16 @@ public final class LockAdmin {
         try {
             return request.send(config.operationDeadline());
         } catch (BackendException e) {
-            throw Failures.translate(failedOperation, e);
+            throw EngineErrors.translate(failedOperation, e);
         } catch (RuntimeException | LinkageError e) {
-            Failures.throwIfVersionConflict(failedOperation, e);
+            EngineErrors.throwIfVersionConflict(failedOperation, e);
             throw e;
         }
     }
 
     private LockBackend backend() throws InterruptedException {
         if (table.isClosed()) {
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
         return connector.await(config.time().nanoTime(), 0).backend();
     }

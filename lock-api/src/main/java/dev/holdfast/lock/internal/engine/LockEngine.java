@@ -58,8 +58,8 @@ public final class LockEngine {
         admin = new LockAdmin(config, opener.provider().scheme(), connector, table);
     }
 
-    private Connection wire(LockBackend backend, Observed atOpen, Function<LeaseHandle, Lease> leaseFactory) {
-        return Connection.wire(config, backend, atOpen, client, leaseFactory);
+    private OpenBackend wire(LockBackend backend, Observed atOpen, Function<LeaseHandle, Lease> leaseFactory) {
+        return OpenBackend.wire(config, backend, atOpen, client, leaseFactory);
     }
 
     /**
@@ -105,7 +105,7 @@ public final class LockEngine {
             return engine;
         } catch (BackendException | RuntimeException | Error e) {
             Shutdown.disconnect(null, time);
-            throw Failures.translateOpen("Cannot open " + options, e);
+            throw EngineErrors.translateOpen("Cannot open " + options, e);
         }
     }
 
@@ -156,7 +156,7 @@ public final class LockEngine {
         if (table.isClosed()) {
             client.views().remove(handle);
             handle.rollBack();
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
     }
 
@@ -214,11 +214,11 @@ public final class LockEngine {
             RequestSpec request, long startedAt, long waitNanos, ViewHolds.@Nullable Holder inside)
             throws InterruptedException {
         if (table.isClosed()) {
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
         EventSequencer events = listeners.beginCall(request.name());
         try {
-            Connection connection = connector.await(startedAt, waitNanos);
+            OpenBackend connection = connector.await(startedAt, waitNanos);
             connection.guarantees().requireMet();
             if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -236,7 +236,7 @@ public final class LockEngine {
             throw e;
         } catch (Throwable e) {
             events.failed(classify(e));
-            Failures.throwIfVersionConflict("Cannot acquire lock " + Names.quoted(request.name()), e);
+            EngineErrors.throwIfVersionConflict("Cannot acquire lock " + Names.quoted(request.name()), e);
             throw e;
         } finally {
             listeners.endCall(events);
@@ -251,7 +251,7 @@ public final class LockEngine {
             config.time().awaitAny(deadline, inside.left, connector.whenClosed());
         }
         if (connector.whenClosed().isDone()) {
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
         return inside.left.isDone();
     }
@@ -301,7 +301,7 @@ public final class LockEngine {
 
     /** Releases leases concurrently, and returns by the deadline. The rest is left to the background cleanup. */
     void releaseAll(List<Lease> leases, long deadline) {
-        Connection connection = connector.current();
+        OpenBackend connection = connector.current();
         try {
             if (connection != null) {
                 connection
@@ -325,7 +325,7 @@ public final class LockEngine {
     /** Adds a listener for the calls that begin from now on. */
     public LockListener.Registration addListener(LockListener listener) {
         if (table.isClosed()) {
-            throw Failures.clientClosed(config);
+            throw EngineErrors.clientClosed(config);
         }
         return listeners.add(listener);
     }
@@ -337,7 +337,7 @@ public final class LockEngine {
 
     /** Returns the result of the backend's latest probe. A client that has not connected yet claims nothing. */
     public Observed observed() {
-        Connection connection = connector.current();
+        OpenBackend connection = connector.current();
         if (connection != null) {
             return connection.backend().observed();
         }
@@ -361,7 +361,7 @@ public final class LockEngine {
 
     /** Closes the engine and its backend. This method is idempotent. */
     public void close() {
-        Connection connection = connector.close();
+        OpenBackend connection = connector.close();
         if (connection != null) {
             connection.shutdown().run();
         } else {

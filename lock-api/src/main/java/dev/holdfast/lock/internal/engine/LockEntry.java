@@ -16,7 +16,7 @@ final class LockEntry {
     private final int maxTurns;
     private final ReleaseSubscription subscription = new ReleaseSubscription();
     /** The holder or, if there is none, the first contender. */
-    private @Nullable Attempt current;
+    private @Nullable LockAttempt current;
     /** Null until there is a second caller, or until a request ends without a grant. */
     private @Nullable WaitQueue queue;
 
@@ -32,7 +32,7 @@ final class LockEntry {
      * Applies the admission rule to a new caller. A caller that may not wait gets a turn even if others are waiting:
      * it always makes one attempt, and the server decides whether it overtakes them.
      */
-    Admission enter(Attempt attempt, long deadline) {
+    Admission enter(LockAttempt attempt, long deadline) {
         Object owner = attempt.caller().owner();
         HeldLock held = current == null ? null : current.heldLock();
         if (held != null && owner != null) {
@@ -53,7 +53,7 @@ final class LockEntry {
         return turn;
     }
 
-    private Waiter addWaiter(Attempt attempt, long deadline) {
+    private Waiter addWaiter(LockAttempt attempt, long deadline) {
         // The second condition covers a grant whose hold has not begun yet: any other response creates the queue.
         boolean granted = wasGranted() || (queue == null && current != null && current.hasFirstRequestEnded());
         Waiter waiter = new Waiter(this, attempt, deadline);
@@ -71,7 +71,7 @@ final class LockEntry {
      */
     private boolean hasFreeTurn() {
         int counted = 0;
-        for (Attempt attempt : attempts()) {
+        for (LockAttempt attempt : attempts()) {
             if (attempt.hasFirstRequestEnded()) {
                 counted++;
             } else if (attempt.mayQueue()) {
@@ -89,7 +89,7 @@ final class LockEntry {
 
     /** Gives the next waiter an extra turn, if the attempt is the holder and the waiter has enough time left. */
     @Nullable
-    Waiter takeHandoffTarget(Attempt holder, long minDeadline) {
+    Waiter takeHandoffTarget(LockAttempt holder, long minDeadline) {
         return current == holder && hasWaiters() && queue().waiters.element().deadline() - minDeadline >= 0
                 ? admitFirstWaiter()
                 : null;
@@ -105,7 +105,7 @@ final class LockEntry {
      * the same lease and would overtake no other contender of this client.
      */
     @Nullable
-    Waiter takeWaiterToInherit(Attempt attempt) {
+    Waiter takeWaiterToInherit(LockAttempt attempt) {
         boolean eligible = hasWaiters()
                 && queue().waiters.element().attempt().lease().equals(attempt.lease())
                 && queue().contenders.stream().noneMatch(attempt::isOlderThan)
@@ -113,7 +113,7 @@ final class LockEntry {
         return eligible ? queue().waiters.remove() : null;
     }
 
-    void addTurn(Attempt attempt) {
+    void addTurn(LockAttempt attempt) {
         if (current == null) {
             current = attempt;
         } else {
@@ -122,7 +122,7 @@ final class LockEntry {
     }
 
     /** Ends the attempt's turn, if it has one. */
-    void removeTurn(Attempt attempt) {
+    void removeTurn(LockAttempt attempt) {
         if (current == attempt) {
             current = null;
         } else if (queue != null) {
@@ -144,16 +144,16 @@ final class LockEntry {
     }
 
     /** Records a request that ended as busy, as queued, or with a failure. */
-    void recordResponse(Attempt attempt, @Nullable BackendException failure) {
+    void recordResponse(LockAttempt attempt, @Nullable BackendException failure) {
         attempt.markFirstRequestEnded();
         queue().recordResponse(failure);
     }
 
     /** Makes the attempt the holder. Returns the previous holder's lock if that still seemed valid, or null. */
     @Nullable
-    HeldLock recordGrant(Attempt attempt) {
+    HeldLock recordGrant(LockAttempt attempt) {
         attempt.markFirstRequestEnded();
-        Attempt previous = current;
+        LockAttempt previous = current;
         if (queue != null) {
             queue.recordResponse(null);
             queue.orderEvents(attempt, previous);
@@ -175,8 +175,8 @@ final class LockEntry {
     }
 
     /** Returns the attempts that have a turn. */
-    List<Attempt> attempts() {
-        List<Attempt> all = new ArrayList<>();
+    List<LockAttempt> attempts() {
+        List<LockAttempt> all = new ArrayList<>();
         if (current != null) {
             all.add(current);
         }

@@ -28,7 +28,7 @@ final class LockTable {
     }
 
     /** Admits a new caller whose wait ends at the deadline. */
-    Admission enter(Attempt attempt, long deadline) {
+    Admission enter(LockAttempt attempt, long deadline) {
         return mutex.get(() -> closed
                 ? Admission.Rejected.CLOSED
                 : entries.computeIfAbsent(attempt.name(), name -> new LockEntry(turnsPerLock))
@@ -46,7 +46,7 @@ final class LockTable {
     }
 
     /** Continues a turn with a new attempt. */
-    void replace(LockEntry entry, Attempt previous, Attempt replacement) {
+    void replace(LockEntry entry, LockAttempt previous, LockAttempt replacement) {
         mutex.lock();
         try {
             entry.removeTurn(previous);
@@ -57,7 +57,7 @@ final class LockTable {
     }
 
     /** Records a request that ended without a grant, which may let the next waiter contend. */
-    void recordResponse(LockEntry entry, Attempt attempt, @Nullable BackendException failure) {
+    void recordResponse(LockEntry entry, LockAttempt attempt, @Nullable BackendException failure) {
         wake(mutex.get(() -> {
             entry.recordResponse(attempt, failure);
             return entry.admitNext();
@@ -70,7 +70,7 @@ final class LockTable {
      * @return the lock that this client still believed it held when the server granted it again, or null
      */
     @Nullable
-    HeldLock recordGrant(LockEntry entry, Attempt attempt) {
+    HeldLock recordGrant(LockEntry entry, LockAttempt attempt) {
         HeldLock displaced;
         Waiter next;
         mutex.lock();
@@ -90,7 +90,7 @@ final class LockTable {
     }
 
     /** Ends an attempt's turn and admits the next waiter. This method is idempotent. */
-    void leave(LockEntry entry, Attempt attempt) {
+    void leave(LockEntry entry, LockAttempt attempt) {
         Waiter next;
         boolean removed;
         boolean lastAfterClose;
@@ -151,7 +151,7 @@ final class LockTable {
         return mutex.get(() -> {
             List<HeldLock> open = new ArrayList<>();
             for (LockEntry entry : entries.values()) {
-                for (Attempt attempt : entry.attempts()) {
+                for (LockAttempt attempt : entry.attempts()) {
                     HeldLock lock = attempt.heldLock();
                     if (lock != null && lock.isOpen()) {
                         open.add(lock);
@@ -178,7 +178,7 @@ final class LockTable {
     @Nullable
     CompletableFuture<Void> close() {
         List<Waiter> waiters = new ArrayList<>();
-        List<Attempt> attempts = new ArrayList<>();
+        List<LockAttempt> attempts = new ArrayList<>();
         List<ReleaseSubscription> subscriptions = new ArrayList<>();
         mutex.lock();
         try {
@@ -199,8 +199,8 @@ final class LockTable {
         }
         waiters.forEach(waiter -> waiter.signal().complete(Waiter.Signal.CLOSED));
         // A granted lock stays held, and its backend keeps working for it.
-        attempts.removeIf(Attempt::wasGranted);
-        attempts.forEach(attempt -> Failures.logIfThrown("Cancelling an attempt", attempt::cancel));
+        attempts.removeIf(LockAttempt::wasGranted);
+        attempts.forEach(attempt -> EngineErrors.logIfThrown("Cancelling an attempt", attempt::cancel));
         subscriptions.forEach(ReleaseSubscription::signal);
         subscriptions.forEach(ReleaseSubscription::close);
         return emptied;

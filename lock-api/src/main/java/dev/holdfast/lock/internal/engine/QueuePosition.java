@@ -8,4 +8,4 @@ import dev.holdfast.lock.spi.AcquireResult.Place;
  * @param attempt the attempt whose owner ID the server knows the position by
  * @param tokenFloor the highest token that this client had received when the position was requested
  */
-record QueuePosition(Attempt attempt, Place place, long tokenFloor) {}
+record QueuePosition(LockAttempt attempt, Place place, long tokenFloor) {}

@@ -129,7 +129,7 @@ final class ReleaseSubscription {
 
     private static void unsubscribe(@Nullable Subscription subscription) {
         if (subscription != null) {
-            Failures.logIfThrown("Unsubscribing from release signals", subscription::close);
+            EngineErrors.logIfThrown("Unsubscribing from release signals", subscription::close);
         }
     }
 }

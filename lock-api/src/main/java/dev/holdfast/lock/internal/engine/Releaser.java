@@ -212,7 +212,7 @@ final class Releaser {
             log.log(
                     System.Logger.Level.WARNING,
                     "Release of lock " + lock + " was not confirmed; retrying in the background"
-                            + (failure == null ? "" : ". Cause: " + Failures.describe(failure)));
+                            + (failure == null ? "" : ". Cause: " + EngineErrors.describe(failure)));
         }
         return outcome;
     }

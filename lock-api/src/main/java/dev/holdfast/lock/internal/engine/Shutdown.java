@@ -111,7 +111,7 @@ final class Shutdown {
         }
         ended.sort(Comparator.comparing(lock -> !lock.isLeftToExpire()));
         for (HeldLock lock : ended) {
-            Failures.logIfThrown("Calling the loss listeners", lock::callListeners);
+            EngineErrors.logIfThrown("Calling the loss listeners", lock::callListeners);
             if (lock.isLeftToExpire()) {
                 lock.events().lost(CLIENT_CLOSED);
             }
@@ -180,7 +180,7 @@ final class Shutdown {
     /** Closes the backend, if there is one, and the system clock. A time source from the application stays open. */
     static void disconnect(@Nullable LockBackend backend, TimeSource time) {
         if (backend != null) {
-            Failures.logIfThrown("Closing the backend", backend::close);
+            EngineErrors.logIfThrown("Closing the backend", backend::close);
         }
         if (time instanceof SystemTime system) {
             system.close();

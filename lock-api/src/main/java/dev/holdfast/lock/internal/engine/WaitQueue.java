@@ -26,7 +26,7 @@ final class WaitQueue {
     @SuppressWarnings("JdkObsolete") // an ArrayDeque loses all its elements if it cannot grow
     final Deque<Waiter> waiters = new LinkedList<>();
     /** The attempts with a turn, apart from the entry's current one. */
-    final List<Attempt> contenders = new ArrayList<>();
+    final List<LockAttempt> contenders = new ArrayList<>();
 
     private Status status = Status.UNKNOWN;
     /** The events of the latest grant that has listeners. */
@@ -45,7 +45,7 @@ final class WaitQueue {
      *
      * @param previous the entry's current attempt, which may have been granted before this queue existed
      */
-    void orderEvents(Attempt granted, @Nullable Attempt previous) {
+    void orderEvents(LockAttempt granted, @Nullable LockAttempt previous) {
         EventSequencer events = granted.caller().events();
         if (!events.hasListeners()) {
             return;

@@ -12,13 +12,13 @@ final class Waiter implements Admission {
     }
 
     private final LockEntry entry;
-    private final Attempt attempt;
+    private final LockAttempt attempt;
     private final long deadline;
     private final CompletableFuture<Signal> signal = new CompletableFuture<>();
     /** Written before the signal completes, and read afterwards. */
     private @Nullable QueuePosition inherited;
 
-    Waiter(LockEntry entry, Attempt attempt, long deadline) {
+    Waiter(LockEntry entry, LockAttempt attempt, long deadline) {
         this.entry = entry;
         this.attempt = attempt;
         this.deadline = deadline;
@@ -28,7 +28,7 @@ final class Waiter implements Admission {
         return entry;
     }
 
-    Attempt attempt() {
+    LockAttempt attempt() {
         return attempt;
     }
 

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * One owner ID's effort to acquire a lock, as the backend sees it. An attempt may take several requests, and it tracks
  * whether any of them could still take effect on the server. A successful attempt gets a {@link HeldLock}.
  */
-final class Attempt implements AcquireAttempt {
+final class LockAttempt implements AcquireAttempt {
     private final long serial;
     private final String id;
     private final Duration lease;
@@ -33,7 +33,7 @@ final class Attempt implements AcquireAttempt {
     private @Nullable Runnable cancelAction;
     private @Nullable LeaseLoss earlyLoss;
 
-    Attempt(OwnerIds ids, Caller caller, Duration lease, boolean mayQueue) {
+    LockAttempt(OwnerIds ids, Caller caller, Duration lease, boolean mayQueue) {
         this.serial = ids.nextSerial();
         this.id = ids.ownerId(serial);
         this.caller = caller;
@@ -161,7 +161,7 @@ final class Attempt implements AcquireAttempt {
         caller = newCaller;
     }
 
-    boolean isOlderThan(Attempt other) {
+    boolean isOlderThan(LockAttempt other) {
         return serial < other.serial;
     }
 
@@ -179,7 +179,7 @@ final class Attempt implements AcquireAttempt {
     }
 
     /** Records that the lock or the queue position came from the release of another hold of this client. */
-    void recordHandoffFrom(Attempt previous) {
+    void recordHandoffFrom(LockAttempt previous) {
         handoffBudget = previous.handoffBudget.afterHandoff();
     }
 

@@ -10,10 +10,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Creates the exceptions that several parts of the engine throw. */
-final class Failures {
+final class EngineErrors {
     private static final int MAX_CAUSES = 50;
 
-    private Failures() {}
+    private EngineErrors() {}
 
     /** Translates a backend failure into the public exception for its kind. */
     static LockException translate(String operation, BackendException cause) {

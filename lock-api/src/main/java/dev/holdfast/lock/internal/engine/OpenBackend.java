@@ -7,10 +7,10 @@ import dev.holdfast.lock.spi.LockBackend.Observed;
 import java.util.function.Function;
 
 /** An open backend that met the requirements, and the engine components that work with it. */
-record Connection(
+record OpenBackend(
         LockBackend backend, GuaranteeMonitor guarantees, AcquireOperation.Context acquireContext, Shutdown shutdown) {
     /** Wires the components. They start no work until the first acquire. */
-    static Connection wire(
+    static OpenBackend wire(
             EngineConfig config,
             LockBackend backend,
             Observed atOpen,
@@ -32,7 +32,7 @@ record Connection(
         loop.add(guarantees);
         loop.add(leaks);
         loop.keepThreadWhile(() -> !table.isEmpty() || cleanup.hasTasks());
-        return new Connection(
+        return new OpenBackend(
                 backend,
                 guarantees,
                 new AcquireOperation.Context(
