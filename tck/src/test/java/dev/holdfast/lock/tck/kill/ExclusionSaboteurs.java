@@ -217,7 +217,8 @@ final class ExclusionSaboteurs {
                         "R9_revocationFreesOnlyTheListedLocks",
                         "R9_revokingAReleasedLeaseSparesTheNextHolder",
                         "L1_leaseOfNoWholeNumberOfSecondsIsKept",
-                        "P2_distantHolderEndsBeforeANearRivalIsGranted"),
+                        "P2_distantHolderEndsBeforeANearRivalIsGranted",
+                        "S9_closingKeepsTheLockOfARunningBody"),
                 Saboteur.of(
                                 "forgets everything in a restart",
                                 () -> new BackendInterceptor() {

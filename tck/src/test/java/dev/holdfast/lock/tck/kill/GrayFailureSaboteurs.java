@@ -23,7 +23,8 @@ final class GrayFailureSaboteurs {
                         "G1_leaderIsFrozenForLongerThanALease",
                         "G6_faultsAtRandomBreakNoPromise",
                         "G7_loadUnderFaultsLeavesNothingBehind",
-                        "G1_clientIsPausedAndThenPartitioned"),
+                        "G1_clientIsPausedAndThenPartitioned",
+                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait"),
                 Saboteur.of(
                         "confirms a late renewal without extending the lock",
                         () -> new BackendInterceptor() {

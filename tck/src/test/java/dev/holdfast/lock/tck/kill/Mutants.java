@@ -93,17 +93,17 @@ final class Mutants {
                         .withoutReentrancy(),
                 Mutant.of(
                         "sends a request to release an inner lease",
-                        "internal/engine/HeldLock.java",
-                        "return isHeld() ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;",
-                        "try { hold.check(time.nanoTime()); return ReleaseOutcome.RELEASED; } catch (Exception"
-                                + " e) { return ReleaseOutcome.UNKNOWN; }",
+                        "internal/engine/LeaseHandle.java",
+                        "return detached ?",
+                        "try { if (detached) { lock.hold().check(lock.validity().validUntil()); } } catch"
+                                + " (Exception e) { return ReleaseOutcome.UNKNOWN; } return detached ?",
                         "without a server",
                         "O1_nestingAsksNoServer"),
                 Mutant.of(
                         "counts a repeated release of one lease",
                         "internal/engine/LeaseHandle.java",
-                        "released.compareAndSet(false, true) ?",
-                        "released.getAndSet(true) | true ?",
+                        "if (!released.compareAndSet(false, true)) {",
+                        "if (released.getAndSet(true) && !detached) {",
                         "",
                         "O2_lastReleaseFrees"),
                 Mutant.of(
@@ -156,16 +156,16 @@ final class Mutants {
                 Mutant.of(
                         "does not release an expired lock",
                         "internal/engine/Releaser.java",
-                        "if (!revoked || lock.attempt().mayStillTakeEffect(time.nanoTime())) {",
-                        "if (false) {",
+                        "if (mustRelease) {",
+                        "if (mustRelease && loss == null) {",
                         "for the rest of its",
                         "L9_expiredHoldIsReleasedInTheBackground",
                         "L7_maxHoldEndsARenewedLease"),
                 Mutant.of(
                         "keeps its local turn after a loss",
                         "internal/engine/Releaser.java",
-                        "} finally { table.leave(lock); } }",
-                        "} finally { } }",
+                        "lock.hold()); } table.leave(lock); }",
+                        "lock.hold()); } }",
                         "its earlier lease has ended",
                         "R6_sameClientCanAcquireAfterALoss",
                         "F1_tokensRiseAfterRevocation",
@@ -199,9 +199,9 @@ final class Mutants {
                 Mutant.of(
                         "lets only the acquiring thread release",
                         "internal/engine/LeaseHandle.java",
-                        "public ReleaseOutcome release() { return",
-                        "public ReleaseOutcome release() { return !lock.attempt().caller().isCurrentThread() ?"
-                                + " ReleaseOutcome.NOT_HELD :",
+                        "public ReleaseOutcome release() {",
+                        "public ReleaseOutcome release() { if (!lock.attempt().caller().isCurrentThread()) {"
+                                + " return ReleaseOutcome.NOT_HELD; }",
                         "should be RELEASED but is NOT_HELD",
                         "R7_anyThreadCanRelease",
                         "W2_slowNetworkIsNotSilence",
@@ -219,7 +219,8 @@ final class Mutants {
                         "E6_inspectionNamesTheCurrentLeaseAfterAHandoff",
                         "L11_minimumHoldIsKeptAfterEarlierLocks",
                         "R9_revokingAReleasedLeaseSparesTheNextHolder",
-                        "W12_distantWaiterIsNotStarvedByANearClient"),
+                        "W12_distantWaiterIsNotStarvedByANearClient",
+                        "X3_interruptedRequestHoldsNothing"),
                 Mutant.of(
                         "accepts a token that went back",
                         "internal/engine/TokenValidator.java",
@@ -249,16 +250,16 @@ final class Mutants {
                 Mutant.of(
                         "reports a release as a loss",
                         "internal/engine/HeldLock.java",
-                        "return markReleased() ? releaser.release(this)",
-                        "boolean was = markReleased(); loss.complete(new LeaseLoss(LeaseLoss.Cause.EXPIRED,"
-                                + " \"released\")); return was ? releaser.release(this)",
+                        "ReleaseOutcome free() {",
+                        "ReleaseOutcome free() { loss = new LeaseLoss(LeaseLoss.Cause.EXPIRED, \"released\");"
+                                + " callListeners();",
                         "a normal release was reported as a loss",
                         "S2_nobodyIsToldOfARelease"),
                 Mutant.of(
                         "reports a loss too late",
                         "internal/engine/HeldLock.java",
-                        "loss.complete(reason);",
-                        "time.schedule(() -> loss.complete(reason), time.nanoTime() + 400_000_000);",
+                        "all.call(reason);",
+                        "time.schedule(() -> all.call(reason), time.nanoTime() + 400_000_000);",
                         "A is notified of a loss",
                         "S5_lossIsToldWhenThePromiseEnds",
                         "L2_heldEndsInTimeWithoutServers",
@@ -271,16 +272,16 @@ final class Mutants {
                         "S6_slowAndFailingListenersDelayNothing"),
                 Mutant.of(
                         "calls loss listeners one at a time",
-                        "internal/engine/HeldLock.java",
-                        "time::execute);",
-                        "dev.holdfast.lock.tck.kill.SerialExecutor.on(time));",
+                        "internal/engine/LossListeners.java",
+                        "time.execute(task);",
+                        "dev.holdfast.lock.tck.kill.SerialExecutor.on(time).execute(task);",
                         "a loss is reported while other listeners are slow",
                         "S6_slowAndFailingListenersDelayNothing"),
                 Mutant.of(
                         "ignores a listener added after the loss",
                         "internal/engine/HeldLock.java",
                         "Consumer<LeaseLoss> action) {",
-                        "Consumer<LeaseLoss> action) { if (state.get() == State.LOST) { return; }",
+                        "Consumer<LeaseLoss> action) { if (state == State.LOST) { return; }",
                         "a listener added after the loss is called",
                         "S7_lateListenerIsToldToo",
                         "L2_heldEndsInTimeWithoutServers"),
@@ -300,9 +301,9 @@ final class Mutants {
                         "S5_lossIsToldWhenThePromiseEnds"),
                 Mutant.of(
                         "releases nothing on close",
-                        "internal/engine/Releaser.java",
-                        "toFree.add(lock);",
-                        "",
+                        "internal/engine/Shutdown.java",
+                        "locks.addAll(releaser.endDeferrals());",
+                        "locks = new ArrayList<>(releaser.endDeferrals());",
                         "but the result was busy",
                         "C2_closingReleasesWhatIsHeld",
                         "S8_listenersHearEachStoryInOrderAndItsEndOnce",
@@ -322,7 +323,7 @@ final class Mutants {
                 Mutant.of(
                         "reports busy after close",
                         "internal/engine/LockEngine.java",
-                        "throw Failures.clientClosed(config); } EventSequencer events",
+                        "throw EngineErrors.clientClosed(config); } EventSequencer events",
                         "return null; } EventSequencer events",
                         "a closed client answered",
                         "C4_closedClientRefusesEveryCall"),
@@ -336,8 +337,8 @@ final class Mutants {
                 Mutant.of(
                         "ignores the minimum hold time",
                         "internal/engine/Releaser.java",
-                        "return tryDefer(lock) ? ReleaseOutcome.DEFERRED : free(lock);",
-                        "return free(lock);",
+                        "return !tryDefer(lock);",
+                        "return true;",
                         "an early release should be DEFERRED",
                         "L11_nameStaysTakenForItsLeastTime",
                         "L12_closingDoesNotShortenTheLeastTime",
@@ -360,8 +361,8 @@ final class Mutants {
                 Mutant.of(
                         "cuts the minimum hold time short on close",
                         "internal/engine/DeferredReleases.java",
-                        "if (!lock.claimMinimumHold()) {",
-                        "if (closed) {",
+                        "if (!hasMinimum && !lock.isLeftToExpire()) {",
+                        "if (!lock.isLeftToExpire()) {",
                         "B was granted",
                         "L12_closingDoesNotShortenTheLeastTime",
                         "L11_minimumHoldIsKeptAfterEarlierLocks"),
@@ -381,7 +382,7 @@ final class Mutants {
                         "R8_runTellsALossUnlessItsBodyThrew"),
                 Mutant.of(
                         "calls listeners on the acquiring thread",
-                        "internal/event/ListenerRegistry.java",
+                        "internal/event/ListenerQueue.java",
                         "new BoundedExecutor(time, 1)",
                         "new BoundedExecutor(new dev.holdfast.lock.tck.kill.CallerRunsTimeSource(time), 1)",
                         "acquiring while a listener is slow took",
@@ -411,9 +412,10 @@ final class Mutants {
                 Mutant.of(
                         "keeps the entries of idle locks",
                         "internal/engine/LockTable.java",
-                        "entries.remove(attempt.name());",
+                        "entries.remove(attempt.name(), entry);",
                         "",
                         "the heap has grown",
-                        "C8_idleNamesCostNoClientMemory"));
+                        "C8_idleNamesCostNoClientMemory",
+                        "S9_closingKeepsTheLockOfARunningBody"));
     }
 }

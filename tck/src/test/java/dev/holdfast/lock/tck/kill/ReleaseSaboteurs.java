@@ -180,7 +180,8 @@ final class ReleaseSaboteurs {
                         "W10_oppositeOrderEndsWithinTheLimits",
                         "W1_zeroWaitMakesOneAttempt",
                         "W5_grantedSoonAfterRelease",
-                        "X3_unclearAcquireHoldsNothing"),
+                        "X3_unclearAcquireHoldsNothing",
+                        "S9_closingKeepsTheLockOfARunningBody"),
                 Saboteur.of(
                         "releases by client instead of owner ID",
                         () -> new BackendInterceptor() {

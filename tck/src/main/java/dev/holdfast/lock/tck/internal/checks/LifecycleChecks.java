@@ -35,14 +35,15 @@ public interface LifecycleChecks {
         List<Task<Object>> waiters = new ArrayList<>();
         for (int i = 0; i < 6; i++) {
             int number = i;
-            waiters.add(ctx.startTask(
-                    "B's waiter " + i,
+            waiters.add(LocalWaiters.start(
+                    ctx,
+                    b,
                     () -> number % 2 == 0
                             ? b.tryAcquire(ctx.request(x).waitUpTo(Duration.ofSeconds(60)))
                             : b.lockClient().acquire(ctx.request(x).waitForever())));
-            ctx.sleep(Duration.ofMillis(10));
         }
-        ctx.sleep(Duration.ofMillis(50));
+        // These round trips let the first waiter subscribe or queue.
+        c.warmUp();
         long from = ctx.now();
         b.close();
         for (Task<Object> waiter : waiters) {
@@ -167,10 +168,10 @@ public interface LifecycleChecks {
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = b.assertAcquires(ctx.request(x));
-        Task<Lease> waiter = ctx.startTask(
-                "C waits", () -> c.assertAcquiresWithin(Duration.ofSeconds(30), ctx.request(x), "B released it"));
+        Task<Lease> waiter = LocalWaiters.start(
+                ctx, c, () -> c.assertAcquiresWithin(Duration.ofSeconds(30), ctx.request(x), "B released it"));
         Lease own = a.assertAcquires(ctx.request(ctx.newLockName()));
-        ctx.sleep(Duration.ofMillis(30));
+
         a.close();
         assertEquals("the state of A's own lease", LeaseState.RELEASED, own.state());
         ctx.sleep(ctx.lease().multipliedBy(9).dividedBy(8));

@@ -239,8 +239,9 @@ public interface RenewalChecks {
         requests.awaitMoreThan(0, () -> !held.isHeld(), Duration.ofMillis(20));
         a.release(held);
         a.deliverDelayed();
-        // These round trips let the late renewal go first.
+        // These round trips let the late renewal go first, and the pause lets A react to its result.
         b.warmUp();
+        ctx.sleep(Duration.ofMillis(30));
         b.assertReleases(b.assertAcquiresWithin(
                 ctx.handoffLimit(), ctx.request(x), "A released it; its late renewal must not restore the lock"));
     }
