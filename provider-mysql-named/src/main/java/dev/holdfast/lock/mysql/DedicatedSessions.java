@@ -8,17 +8,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The sessions that each wait for, and then hold, one contended lock. This class is part of a {@link SessionPool},
- * whose lock callers must hold.
+ * whose mutex callers must hold.
  */
 final class DedicatedSessions {
     private final int maxIdle;
     /** Sessions that are checked out or hold a lock. */
     private final List<MySqlSession> active = new ArrayList<>();
 
-    private final List<MySqlSession> idle = new ArrayList<>();
+    private final List<MySqlSession> idle;
 
     DedicatedSessions(int maxIdle) {
         this.maxIdle = maxIdle;
+        // The list never grows, so a check-in allocates nothing.
+        this.idle = new ArrayList<>(maxIdle);
     }
 
     /** Adds a session that has just opened and is checked out. */
@@ -30,9 +32,9 @@ final class DedicatedSessions {
     @Nullable
     MySqlSession checkOutIdle(Predicate<MySqlSession> suitable) {
         for (MySqlSession session : idle) {
-            if (suitable.test(session)) {
-                session.checkedOut = true;
+            if (!session.hasFailed() && suitable.test(session)) {
                 markActive(session);
+                session.checkedOut = true;
                 return session;
             }
         }
@@ -40,8 +42,9 @@ final class DedicatedSessions {
     }
 
     void markActive(MySqlSession session) {
-        if (idle.remove(session)) {
+        if (idle.contains(session)) {
             active.add(session);
+            idle.remove(session);
         }
     }
 

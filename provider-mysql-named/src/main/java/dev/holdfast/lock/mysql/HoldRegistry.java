@@ -2,6 +2,7 @@ package dev.holdfast.lock.mysql;
 
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.sql.SQLException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,9 +18,14 @@ import org.jspecify.annotations.Nullable;
 final class HoldRegistry {
     private final Map<String, MySqlHold> byNamedLock = new ConcurrentHashMap<>();
 
+    /** Serializes writes, so that no thread waits for one of the map's monitors behind a suspended caller. */
+    private final Mutex writes = new Mutex();
+
+    /** Returns the hold of a named lock, unless its session has failed. */
     @Nullable
     MySqlHold find(String namedLock) {
-        return byNamedLock.get(namedLock);
+        MySqlHold hold = byNamedLock.get(namedLock);
+        return hold == null || hold.session().hasFailed() ? null : hold;
     }
 
     boolean contains(MySqlHold hold) {
@@ -36,7 +42,7 @@ final class HoldRegistry {
     /** Registers a hold that the server has just granted. Throws if its session has failed meanwhile. */
     void add(MySqlHold hold) throws SQLException {
         hold.session().addHolds(1);
-        MySqlHold previous = byNamedLock.put(hold.namedLock(), hold);
+        MySqlHold previous = writes.<@Nullable MySqlHold>get(() -> byNamedLock.put(hold.namedLock(), hold));
         if (previous != null) {
             // The server has freed the previous hold, but the session of that hold has not reported it yet.
             previous.markEnded();
@@ -50,17 +56,17 @@ final class HoldRegistry {
     }
 
     void remove(MySqlHold hold) {
-        if (byNamedLock.remove(hold.namedLock(), hold)) {
+        if (writes.get(() -> byNamedLock.remove(hold.namedLock(), hold))) {
             hold.markEnded();
         }
     }
 
-    /** Removes the holds of a failed session and reports their leases as lost. */
+    /** Reports the leases of a failed session as lost. A hold is removed last, so that a repeated call skips no holder. */
     void sessionFailed(MySqlSession session, BackendException cause) {
         for (MySqlHold hold : byNamedLock.values()) {
             if (hold.session() == session) {
-                remove(hold);
                 hold.reportLost(LeaseLoss.Cause.SESSION_ENDED, String.valueOf(cause.getMessage()));
+                remove(hold);
             }
         }
     }

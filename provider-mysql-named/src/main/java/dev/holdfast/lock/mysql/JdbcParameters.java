@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
  * Translates the URL parameters of Connector/J and of MariaDB's driver into the provider's options. Connections are
  * never less secure than the driver would have made them. A parameter that is not listed here stays, so it is reported
  * as an unknown option.
+ *
+ * <p>Parameters are not passed to the driver, because some, such as {@code autoReconnect}, break named locks.
  */
 final class JdbcParameters {
     /** Parameters that concern only the application's statements, or that the lock client must decide by itself. */

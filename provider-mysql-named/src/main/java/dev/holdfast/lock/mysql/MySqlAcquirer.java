@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * <p>An attempt first tries the lock in a shared session, together with concurrent attempts if all such sessions are
  * in use. If the lock is busy and the caller is willing to wait, the attempt continues as a {@link MySqlQueueEntry} in a
  * dedicated session. If none is available, the caller polls.
+ *
+ * <p>A caller does not queue for a dedicated session, because it would sleep while its lock is free.
  */
 final class MySqlAcquirer {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
@@ -67,14 +69,19 @@ final class MySqlAcquirer {
             }
         }
         dedicated.setAwaitedLock(namedLock);
-        return new AcquireResult.Queued(new MySqlQueueEntry(context, this, granter, interrupts, claim, dedicated));
+        try {
+            return new AcquireResult.Queued(new MySqlQueueEntry(context, this, granter, interrupts, claim, dedicated));
+        } catch (RuntimeException | Error e) {
+            pool.checkIn(dedicated);
+            throw e;
+        }
     }
 
     private Optional<MySqlHold> tryInSharedSession(Claim claim, long deadline)
             throws BackendException, InterruptedException {
         AcquireAttempt attempt = claim.attempt();
         while (context.holds().find(claim.namedLock()) == null) {
-            Ticket<Claim, Optional<MySqlHold>> ticket = new Ticket<>(claim);
+            Ticket<Claim> ticket = new Ticket<>(claim);
             try {
                 return batcher.call(ticket, deadline);
             } catch (BackendException e) {
@@ -108,8 +115,17 @@ final class MySqlAcquirer {
         unresolved.put(attempt.id(), session);
     }
 
+    /** Makes sure that an attempt holds no lock, also if an error kept its grant from reaching the engine. */
+    void abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
+        resolve(attempt, deadline);
+        MySqlHold hold = context.holds().find(names.namedLock(attempt.name()));
+        if (hold != null && hold.belongsTo(attempt)) {
+            var unused = hold.release(deadline);
+        }
+    }
+
     /** Makes sure that earlier requests of an attempt hold no lock, and returns whether any was unresolved. */
-    boolean resolve(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
+    private boolean resolve(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
         // Attempt IDs are expensive and generated on demand, so avoid asking for one in the common case.
         MySqlSession session = unresolved.isEmpty() ? null : unresolved.get(attempt.id());
         if (session == null) {
@@ -117,10 +133,7 @@ final class MySqlAcquirer {
         }
         if (!session.hasFailed() && session.isShared()) {
             // Other holders depend on the session. A late grant is released before the session is checked in.
-            if (!pool.checkOut(session, deadline)) {
-                throw MySqlErrors.unavailable(context.server(), "an earlier request has no response yet", null);
-            }
-            pool.checkIn(session);
+            context.runner().awaitRunningRequest(session, deadline);
         } else {
             pool.fail(session, MySqlErrors.noResponse(context.server(), "a wait"));
         }

@@ -12,11 +12,17 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.TokenCounter;
 import dev.holdfast.lock.spi.support.Backends;
 import dev.holdfast.lock.spi.support.Deadlines;
+import java.lang.invoke.MethodHandles;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Implements the lock SPI on one MySQL server by delegating to the acquirer, renewer, inspector and counter. */
+/**
+ * Implements the lock SPI on one MySQL server by delegating to the acquirer, renewer, inspector and counter.
+ *
+ * <p>The backend does not implement {@code HandOver}: a handoff would keep the server's lock and with it the owner ID,
+ * so a stale ID would revoke the next holder.
+ */
 final class MySqlBackend implements LockBackend, RenewTogether, Inspection, TokenCounter {
     private static final long MIN_LEASE_MILLIS = 100;
 
@@ -36,9 +42,10 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
 
     /** Probes the server and prepares the counter table. Closes the source on failure. */
     static MySqlBackend open(ConnectionSource source, MySqlSettings settings, TimeSource time) throws BackendException {
+        initializeLateClasses();
         MySqlContext context = MySqlContext.create(source, settings, time);
         return Backends.open(settings.server(), context::close, () -> {
-            MySqlProbe probe = context.monitor().connect(time.nanoTime() + settings.connectTimeout());
+            String schema = context.monitor().connect(time.nanoTime() + settings.connectTimeout());
             MySqlCounter counter = settings.fencing() ? new MySqlCounter(settings, context.monitor()) : null;
             if (counter != null) {
                 context.runner()
@@ -48,8 +55,19 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
                                 time.nanoTime() + settings.connectTimeout(),
                                 counter::prepare);
             }
-            return new MySqlBackend(context, new MySqlNames(probe.schema(), settings.namespace()), counter);
+            return new MySqlBackend(context, new MySqlNames(schema, settings.namespace()), counter);
         });
+    }
+
+    /** A class whose initializer first runs while the heap is full stays unusable for the life of the process. */
+    private static void initializeLateClasses() {
+        try {
+            for (Class<?> type : List.of(MySqlErrors.class, MySqlQueueEntry.class)) {
+                MethodHandles.lookup().ensureInitialized(type);
+            }
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     @Override
@@ -69,7 +87,7 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
 
     @Override
     public boolean abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        acquirer.resolve(attempt, deadline);
+        acquirer.abandon(attempt, deadline);
         return true;
     }
 

@@ -34,7 +34,13 @@ record MySqlContext(
         StatementRunner runner = new StatementRunner(pool, settings.server(), time);
         monitor.attach(pool, runner);
         return new MySqlContext(
-                settings, time, monitor, pool, runner, new SessionTerminator(runner, settings.server(), time), holds);
+                settings,
+                time,
+                monitor,
+                pool,
+                runner,
+                new SessionTerminator(pool, runner, settings.server(), time),
+                holds);
     }
 
     /** Returns the server's name for messages. */

@@ -99,7 +99,8 @@ final class MySqlCounter {
 
     /**
      * Sets the slots to one new value, because an UPDATE can return only one. The value is high enough to leave room
-     * for the tokens of each slot above all previous values. Returns 0 unless every slot was updated.
+     * for the tokens of each slot above all previous values. Returns 0 unless every slot was updated. Reading the slots
+     * afterwards is no alternative: it can see another session's increment before that is durable.
      */
     private long incrementTogether(MySqlSession session, int[] slots, String namedLock) throws SQLException {
         int[] counts = new int[MySqlNames.SLOTS];
@@ -121,7 +122,9 @@ final class MySqlCounter {
 
     /**
      * Waits for a named lock and commits its token, with two statements in one request. The server starts the second
-     * only after the wait, so no table or row is locked meanwhile.
+     * only after the wait, so no table or row is locked meanwhile. {@code GET_LOCK} inside the {@code UPDATE} would
+     * keep the table open, so that a backup's global read lock would stall all writers. A stored procedure would need
+     * further privileges.
      *
      * @return the token, or empty if the lock is busy
      */

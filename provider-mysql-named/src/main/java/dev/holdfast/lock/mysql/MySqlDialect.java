@@ -97,7 +97,10 @@ enum MySqlDialect {
         return actualMajor < major || (actualMajor == major && Integer.parseInt(numbers.group(2)) < minor);
     }
 
-    /** Returns the {@code wait_timeout} in seconds for a session that holds a lock with this lease. */
+    /**
+     * Returns the {@code wait_timeout} in seconds for a session that holds a lock with this lease. The lease counts from
+     * before a request and the timeout from after its response, so the lease always ends first.
+     */
     static int idleTimeoutFor(Duration lease) {
         return (int) Math.min(Deadlines.ceilSeconds(lease), MAX_WAIT_TIMEOUT_SECONDS);
     }

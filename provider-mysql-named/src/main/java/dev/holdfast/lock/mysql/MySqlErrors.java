@@ -187,6 +187,14 @@ final class MySqlErrors {
         }
     }
 
+    /** Returns a batcher's failure, unless it wraps an unchecked exception such as that for an unsupported server. */
+    static BackendException rethrowIfUnchecked(BackendException e) {
+        if (e.getCause() instanceof RuntimeException unchecked) {
+            throw unchecked;
+        }
+        return e;
+    }
+
     /** Returns whether the session is unusable: it has ended, or a late response may still arrive. */
     static boolean endsSession(SQLException e) {
         String state = e.getSQLState();

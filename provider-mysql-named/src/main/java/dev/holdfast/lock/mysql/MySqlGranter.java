@@ -48,6 +48,11 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
     }
 
     @Override
+    public @Nullable MySqlSession tryCheckOut(Claim claim) {
+        return context.pool().tryCheckOutEmpty();
+    }
+
+    @Override
     public MySqlSession checkOut(List<Claim> claims, long deadline) throws BackendException, InterruptedException {
         // The locks of a batch share a session anyway.
         return context.pool().checkOutShared(longestLease(claims), claims.size() == 1, deadline);
@@ -178,6 +183,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
         return hold;
     }
 
+    /** Does not roll back after an {@link Error}, because the runner then closes the session. */
     private static <T> T rollBackOnFailure(MySqlSession session, List<Claim> claims, MySqlSession.Request<T> request)
             throws SQLException {
         try {
@@ -187,7 +193,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
                 rollBack(session, namedLocks(claims));
             }
             throw e;
-        } catch (RuntimeException | Error e) {
+        } catch (RuntimeException e) {
             rollBack(session, namedLocks(claims));
             throw e;
         }

@@ -109,7 +109,8 @@ final class MySqlGuarantees {
     /** Describes a setup in which other clients are likely to lock on another writable server. */
     private static Optional<String> otherWriters(MySqlProbe probe) {
         ReplicationProbe replication = probe.replication();
-        // A replica with replicas of its own may be the active half of a source-source pair, so it is not refused.
+        // A replica with replicas of its own may be the active half of a source-source pair, and one that has
+        // stopped replicating may have been promoted, so neither is refused.
         if (replication.upstream() == Upstream.RUNNING && replication.replicas() == 0 && !probe.isReadOnly()) {
             return Optional.of("the server is a writable replica");
         }

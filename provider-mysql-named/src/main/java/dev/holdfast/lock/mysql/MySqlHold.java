@@ -53,6 +53,10 @@ final class MySqlHold implements Hold {
         return session;
     }
 
+    boolean belongsTo(AcquireAttempt other) {
+        return attempt.id().equals(other.id());
+    }
+
     String name() {
         return attempt.name();
     }

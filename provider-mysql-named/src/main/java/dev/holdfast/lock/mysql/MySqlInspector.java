@@ -24,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The server knows a holder only as a connection, and one connection takes the same lock many times. An owner ID
  * therefore adds a value that changes with each acquisition: {@code connection 12, event 345} from {@code
  * performance_schema}, or else {@code connection 12, counter 1003} from the lock's token counter.
+ *
+ * <p>Both values cost the holder nothing and exist for holders of every release. A second named lock per hold would
+ * slow every acquire, and could not be listed without privileges either.
  */
 final class MySqlInspector implements Inspection {
     private static final String CONNECTION = "connection ";
@@ -104,11 +107,13 @@ final class MySqlInspector implements Inspection {
 
     private boolean releaseOwn(MySqlSession session, String namedLock) throws SQLException {
         MySqlHold hold = context.holds().find(namedLock);
-        boolean released = session.locks().unlock(namedLock);
-        if (hold != null && hold.session() == session) {
-            context.holds().remove(hold);
-            hold.reportLost(LeaseLoss.Cause.REVOKED, "the lock was revoked through this client");
+        if (hold == null || hold.session() != session) {
+            return session.locks().unlock(namedLock);
         }
+        // The holder is told before another client can get the lock.
+        hold.reportLost(LeaseLoss.Cause.REVOKED, "the lock was revoked through this client");
+        boolean released = session.locks().unlock(namedLock);
+        context.holds().remove(hold);
         return released;
     }
 

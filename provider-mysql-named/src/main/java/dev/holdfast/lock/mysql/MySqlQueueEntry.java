@@ -16,13 +16,11 @@ import org.jspecify.annotations.Nullable;
  * Waits at the server for one lock, in a dedicated session. If the waiting thread gives up, the next thread of the same
  * client continues in that session. After a grant, the session belongs to the hold.
  *
- * <p>{@code GET_LOCK} runs on the waiting thread, which saves a thread switch per handoff. A thread that is blocked in
+ * <p>{@code GET_LOCK} runs on the waiting thread, which saves four thread switches per handoff. A thread that is blocked in
  * JDBC does not notice interrupts, so {@link InterruptPoller} watches for them.
  */
 final class MySqlQueueEntry implements AcquireResult.Place {
     private static final String OPERATION = "a wait";
-    /** How long after the end of the wait a response is still accepted. */
-    private static final long RESPONSE_GRACE = Duration.ofMillis(150).toNanos();
     /** Each statement waits for one lease, but at least this long. A dead connection goes unnoticed meanwhile. */
     private static final long MIN_STATEMENT_WAIT = Duration.ofSeconds(1).toNanos();
     /** If {@code KILL QUERY} takes longer than this, the session is closed instead. */
@@ -104,25 +102,28 @@ final class MySqlQueueEntry implements AcquireResult.Place {
     /** Runs one {@code GET_LOCK}. An interrupt cancels the statement and leaves the thread's flag set. */
     private Optional<MySqlHold> waitOnce(long deadline) throws BackendException {
         waitingThread = Thread.currentThread();
-        interrupts.add(this);
-        if (cancelled) {
-            killStatement();
-        }
-        long now = time.nanoTime();
-        long wait = statementWait(deadline - now);
-        long timeout = Math.min(wait + operationTimeout, deadline - now + RESPONSE_GRACE);
-        // The driver's timeout applies to each read, so it starts again between the results of two statements.
-        TimeSource.Timer overdue = time.schedule(this::closeSession, now + timeout);
+        TimeSource.Timer overdue = null;
         Optional<MySqlHold> hold = Optional.empty();
         try {
-            hold = context.runner().run(session, OPERATION, timeout, same -> lock(now + wait));
+            interrupts.add(this);
+            if (cancelled) {
+                killStatement();
+            }
+            long now = time.nanoTime();
+            long wait = statementWait(deadline - now);
+            long responseBy = Deadlines.forQueueRequest(time, deadline, wait + operationTimeout);
+            // The driver's timeout applies to each read, so it starts again between the results of two statements.
+            overdue = time.schedule(this::closeSession, responseBy);
+            hold = context.runner().run(session, OPERATION, responseBy - now, same -> lock(now + wait));
             return hold;
         } catch (RuntimeException | Error e) {
             // The outcome is unknown, and the session must not stay checked out.
-            closeSession();
+            context.pool().failAfterError(session);
             throw e;
         } finally {
-            overdue.cancel();
+            if (overdue != null) {
+                overdue.cancel();
+            }
             interrupts.remove(this);
             waitingThread = null;
             awaitPendingKill(hold.isPresent(), deadline);
@@ -136,8 +137,8 @@ final class MySqlQueueEntry implements AcquireResult.Place {
             return;
         }
         boolean interrupted = Thread.interrupted();
-        long limit = time.nanoTime() + 2 * CANCEL_TIMEOUT;
-        long until = granted ? limit : Deadlines.earlier(limit, deadline + RESPONSE_GRACE);
+        long limit = 2 * CANCEL_TIMEOUT;
+        long until = granted ? time.nanoTime() + limit : Deadlines.forQueueRequest(time, deadline, limit);
         while (pendingKill != null) {
             try {
                 if (!time.await(kill, until) && !granted) {
@@ -158,7 +159,7 @@ final class MySqlQueueEntry implements AcquireResult.Place {
     private long statementWait(long left) {
         long wait = Math.min(left, Math.max(MIN_STATEMENT_WAIT, attempt.lease().toNanos()));
         // On a slow network the last response may be too late. An earlier one shows that the server is reachable.
-        return left >= operationTimeout && context.runner().roundTripNanos() > RESPONSE_GRACE / 2
+        return left >= operationTimeout && context.runner().roundTripNanos() > Deadlines.QUEUE_GRACE_NANOS / 2
                 ? Math.min(wait, left - operationTimeout / 2)
                 : wait;
     }
@@ -171,6 +172,7 @@ final class MySqlQueueEntry implements AcquireResult.Place {
                     || (e.getErrorCode() == MySqlErrors.QUERY_KILLED && pendingKill != null)) {
                 return Optional.empty();
             }
+            // An administrator's KILL QUERY is intended, so it is reported as a refusal.
             throw e;
         }
     }
@@ -180,10 +182,10 @@ final class MySqlQueueEntry implements AcquireResult.Place {
         killStatement();
     }
 
-    /** Ends the wait if the waiting thread has been interrupted. */
+    /** Ends the wait if the waiting thread has been interrupted, or if an earlier cancellation found no thread. */
     void cancelIfInterrupted() {
         Thread thread = waitingThread;
-        if (thread != null && thread.isInterrupted()) {
+        if (thread != null && (cancelled || thread.isInterrupted())) {
             killStatement();
         }
     }
@@ -195,18 +197,26 @@ final class MySqlQueueEntry implements AcquireResult.Place {
         }
         CompletableFuture<Void> done = new CompletableFuture<>();
         pendingKill = done;
-        time.execute(() -> {
-            try {
-                context.terminator().cancelStatement(session, time.nanoTime() + CANCEL_TIMEOUT);
-                time.schedule(() -> closeIfStillWaiting(done), time.nanoTime() + KILL_GRACE);
-            } catch (BackendException e) {
-                context.pool().fail(session, e);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            } finally {
-                done.complete(null);
-            }
-        });
+        try {
+            time.execute(() -> kill(done));
+        } catch (RuntimeException | Error noThread) {
+            // The interrupt poller tries again.
+            pendingKill = null;
+            done.complete(null);
+        }
+    }
+
+    private void kill(CompletableFuture<Void> done) {
+        try {
+            context.terminator().cancelStatement(session, time.nanoTime() + CANCEL_TIMEOUT);
+            time.schedule(() -> closeIfStillWaiting(done), time.nanoTime() + KILL_GRACE);
+        } catch (BackendException e) {
+            context.pool().fail(session, e);
+        } catch (InterruptedException | RuntimeException | Error e) {
+            context.pool().failAfterError(session);
+        } finally {
+            done.complete(null);
+        }
     }
 
     /** The server ignores a {@code KILL QUERY} that arrives before the statement or between two statements. */

@@ -11,10 +11,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Releases locks; concurrent releases in one session share a statement. If the session of a lock has failed, makes sure
  * instead that the server has closed that session.
+ *
+ * <p>A release in a session that has ended reports {@code NOT_HELD}, because the lock may have been free before the
+ * release.
  */
 final class MySqlReleaser implements SessionBatcher.Operation<MySqlHold, ReleaseOutcome> {
     private static final String OPERATION = "a release";
@@ -37,7 +41,7 @@ final class MySqlReleaser implements SessionBatcher.Operation<MySqlHold, Release
         if (!holds.contains(hold)) {
             return ReleaseOutcome.NOT_HELD;
         }
-        Ticket<MySqlHold, ReleaseOutcome> ticket = new Ticket<>(hold);
+        Ticket<MySqlHold> ticket = new Ticket<>(hold);
         try {
             return batcherOf(session).call(ticket, deadline);
         } catch (BackendException e) {
@@ -89,6 +93,11 @@ final class MySqlReleaser implements SessionBatcher.Operation<MySqlHold, Release
         } catch (BackendException e) {
             context.pool().fail(session, e);
         }
+    }
+
+    @Override
+    public @Nullable MySqlSession tryCheckOut(MySqlHold hold) {
+        return context.pool().tryCheckOutAlone(hold, holds) ? hold.session() : null;
     }
 
     @Override

@@ -74,6 +74,7 @@ final class MySqlRenewer {
             }
         }
         BackendException sessionFailure = session.failure();
+        context.pool().closeIfFailed(session);
         HoldState state = sessionFailure == null
                 ? new HoldState.Unknown(failure)
                 : new HoldState.Lost(LeaseLoss.Cause.SESSION_ENDED, String.valueOf(sessionFailure.getMessage()));

@@ -9,8 +9,8 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * which is cheapest; other sessions find it through a named lock, the <em>marker</em>.
  *
  * <p>Only the thread that has checked the session out of the {@link SessionPool} may run statements.
+ *
+ * <p>Sessions use plain JDBC, because {@code JdbcTemplate} would join the calling thread's transaction.
  */
 final class MySqlSession {
     /** One or more statements that share a timeout. */
@@ -70,9 +72,10 @@ final class MySqlSession {
     private int networkTimeoutMillis;
     private long requestDeadline;
 
-    // Guarded by the pool's lock.
+    // Guarded by the pool's mutex.
     boolean checkedOut = true;
-    final Deque<CompletableFuture<Void>> waiters = new ArrayDeque<>(2);
+    volatile boolean discarded;
+    final List<CompletableFuture<Void>> waiters = new ArrayList<>(2);
     long idleSince;
 
     MySqlSession(
@@ -251,9 +254,9 @@ final class MySqlSession {
         return failure.get() != null;
     }
 
-    /** Marks the session as unusable, and returns whether this was its first failure. */
-    boolean fail(BackendException cause) {
-        return failure.compareAndSet(null, cause);
+    /** Marks the session as unusable. The first cause is kept. */
+    void fail(BackendException cause) {
+        failure.compareAndSet(null, cause);
     }
 
     /** Returns whether the server has confirmed that the session, and so each of its locks, is gone. */
@@ -278,7 +281,7 @@ final class MySqlSession {
             locks.close();
             reset.run();
             connection.close();
-        } catch (SQLException e) {
+        } catch (SQLException | RuntimeException | Error e) {
             abort();
         } finally {
             closed.complete(null);
@@ -299,7 +302,12 @@ final class MySqlSession {
             connection.abort(Runnable::run);
         } catch (SQLException e) {
             // The connection is already closed.
+        } finally {
+            closeAborted(connection);
         }
+    }
+
+    private static void closeAborted(Connection connection) {
         try {
             connection.close();
         } catch (SQLException e) {

@@ -19,6 +19,8 @@ import java.util.stream.Stream;
  *
  * <p>Names are written in the background, after a short delay, and only for sessions with several locks, so an acquire
  * never waits for them. The variable may list locks that have since been released; readers match it against the hashes.
+ *
+ * <p>Writing each name with its grant would need another round trip or deprecated syntax.
  */
 final class NamePublisher {
     /** The time between a grant and the publication of its name. A session publishes at most once in this time. */
@@ -40,12 +42,21 @@ final class NamePublisher {
     /** Schedules a publication if the session that was just granted a lock has other locks too. */
     void granted(MySqlSession session) {
         if (session.holds() > 1 && scheduled.add(session)) {
-            time.schedule(() -> time.execute(() -> publish(session)), time.nanoTime() + DELAY);
+            try {
+                time.schedule(() -> startPublishing(session), time.nanoTime() + DELAY);
+            } catch (RuntimeException | Error noTimer) {
+                // The names are not worth a failed grant, and the session's next grant publishes them.
+                scheduled.remove(session);
+            }
         }
     }
 
-    private void publish(MySqlSession session) {
+    private void startPublishing(MySqlSession session) {
         scheduled.remove(session);
+        time.execute(() -> publish(session));
+    }
+
+    private void publish(MySqlSession session) {
         if (session.holds() < 2 || session.hasFailed()) {
             return;
         }

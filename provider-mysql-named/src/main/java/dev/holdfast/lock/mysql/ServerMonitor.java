@@ -4,8 +4,9 @@ import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend.Observed;
-import dev.holdfast.lock.spi.Lookout;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
+import dev.holdfast.lock.spi.support.ProbeCache;
 import java.sql.SQLException;
 import java.util.HashSet;
 import java.util.List;
@@ -13,7 +14,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The marker lock of the last probed session serves as a <em>witness</em>. Named locks exist in one server process
  * only, so a new session that sees the witness is on the probed process. Any other new session runs a probe itself. If
  * that probe finds another {@code server_uuid}, the client moves to that server and fails its older sessions.
+ *
+ * <p>{@code server_uuid} cannot identify a process, because it survives a restart. Probing in every new session would
+ * add five round trips to many contended acquires.
  *
  * <p>This class is thread-safe.
  */
@@ -34,21 +37,25 @@ final class ServerMonitor {
      */
     record Witness(String marker, String serverUuid) {}
 
-    private record State(long sequence, Witness witness, MySqlProbe probe, List<String> problems, Observed observed) {}
+    private record State(long sequence, Witness witness, String schema, List<String> problems, Observed observed) {}
 
     private record Sessions(SessionPool pool, StatementRunner runner) {}
 
-    private static final Witness NO_WITNESS = new Witness(MySqlNames.marker(new UUID(0, 0)), "");
+    private static final State NOT_PROBED = new State(
+            0,
+            new Witness(MySqlNames.marker(new UUID(0, 0)), ""),
+            "",
+            List.of(),
+            new Observed(MySqlGuarantees.DECLARED, List.of()));
 
     private final MySqlSettings settings;
     private final TimeSource time;
-    private final Lookout lookout;
+    private final ProbeCache<State> cache;
     private final AtomicLong probesStarted = new AtomicLong();
     private volatile @Nullable Sessions sessions;
-    private volatile @Nullable State state;
 
-    // Guards writes to the state, and the fields below.
-    private final ReentrantLock lock = new ReentrantLock();
+    // Orders publications to the cache, and guards the fields below.
+    private final Mutex mutex = new Mutex();
     private final Set<String> serversSeen = new HashSet<>();
     private boolean returnedToEarlierServer;
     private boolean replicaSeen;
@@ -56,7 +63,7 @@ final class ServerMonitor {
     ServerMonitor(MySqlSettings settings, TimeSource time) {
         this.settings = settings;
         this.time = time;
-        this.lookout = new Lookout(time, new Observed(MySqlGuarantees.DECLARED, List.of()), this::probeInBackground);
+        this.cache = new ProbeCache<>(time, NOT_PROBED, State::observed, this::probeInBackground);
     }
 
     /** Completes the wiring. The pool needs this monitor to open sessions, so it cannot be a constructor argument. */
@@ -65,46 +72,38 @@ final class ServerMonitor {
     }
 
     /**
-     * Opens the first session and returns its probe.
+     * Opens the first session and returns its schema.
      *
      * @throws LockConfigurationException if the server must not be used for locks
      */
-    MySqlProbe connect(long deadline) throws BackendException, InterruptedException {
+    String connect(long deadline) throws BackendException, InterruptedException {
         SessionPool pool = Objects.requireNonNull(sessions).pool();
         pool.checkIn(pool.checkOutShared(StatementRunner.DEFAULT_LEASE, false, deadline));
-        State first = current();
+        State first = cache.snapshot();
         if (!first.problems().isEmpty()) {
             throw new LockConfigurationException("Cannot use " + settings.server() + " for locks", first.problems());
         }
-        lookout.opened(first.observed());
-        lookout.probePeriodically();
-        return first.probe();
-    }
-
-    private State current() {
-        return Objects.requireNonNull(state);
+        cache.setBaseline(first.observed());
+        cache.probePeriodically();
+        return first.schema();
     }
 
     Witness witness() {
-        State latest = state;
-        return latest == null ? NO_WITNESS : latest.witness();
+        return cache.snapshot().witness();
     }
 
-    /** Returns the latest result, which may come from a new session and so be newer than the lookout's. */
     Observed observed() {
-        // While the guarantees differ from those at open, this call makes the lookout probe more often.
-        lookout.observed();
-        return current().observed();
+        return cache.observed();
     }
 
     /** Returns whether the server can be trusted never to lose a token. */
     boolean tokensAreDurable() {
-        return current().observed().effective().fencing() == Fencing.DURABLE;
+        return cache.snapshot().observed().effective().fencing() == Fencing.DURABLE;
     }
 
     /** Throws unless the session's server may grant locks. Sends no statement if the latest probe already says so. */
     void requireUsable(MySqlSession session) throws SQLException {
-        State latest = current();
+        State latest = cache.snapshot();
         if (latest.problems().isEmpty() && latest.witness().serverUuid().equals(session.serverUuid())) {
             return;
         }
@@ -121,10 +120,10 @@ final class ServerMonitor {
         List<String> problems = MySqlGuarantees.problems(probe, settings);
         String uuid = probe.serverUuid();
         boolean moved;
-        lock.lock();
+        mutex.lock();
         try {
-            State previous = state;
-            moved = previous != null && !previous.witness().serverUuid().equals(uuid);
+            State previous = cache.snapshot();
+            moved = previous.sequence() > 0 && !previous.witness().serverUuid().equals(uuid);
             if (moved && !session.serverUuid().isEmpty()) {
                 throw MySqlErrors.serverReplaced();
             }
@@ -136,17 +135,14 @@ final class ServerMonitor {
             returnedToEarlierServer |= !serversSeen.add(uuid) && moved;
             replicaSeen |= probe.replication().replicas() > 0;
             // A slow probe of a process that has since died must not replace the probe of its successor.
-            if (previous == null || moved || sequence > previous.sequence()) {
+            if (moved || sequence > previous.sequence()) {
                 var history = new MySqlGuarantees.History(replicaSeen, serversSeen.size() > 1, returnedToEarlierServer);
                 Observed observed = MySqlGuarantees.evaluate(probe, history, settings);
-                if (previous != null && observed.equals(previous.observed())) {
-                    // The engine detects changes by identity.
-                    observed = previous.observed();
-                }
-                state = new State(sequence, new Witness(session.marker(), uuid), probe, problems, observed);
+                cache.publish(
+                        new State(sequence, new Witness(session.marker(), uuid), probe.schema(), problems, observed));
             }
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
         if (moved) {
             Objects.requireNonNull(sessions)
@@ -168,17 +164,16 @@ final class ServerMonitor {
 
     /** Requests a probe in the background, for example after a session has failed. */
     void probeSoon() {
-        lookout.again();
+        cache.invalidate();
     }
 
-    private Observed probeInBackground() throws BackendException, InterruptedException {
+    private void probeInBackground() throws BackendException, InterruptedException {
         Sessions through = Objects.requireNonNull(sessions);
         if (!probeAnySession(through.runner()).isEmpty()) {
             // The address may lead to a new primary by now, which only a new connection reaches.
             through.pool().discardIdle(MySqlErrors.unavailable(settings.server(), "it is not the primary", null));
             probeAnySession(through.runner());
         }
-        return current().observed();
     }
 
     private List<String> probeAnySession(StatementRunner runner) throws BackendException, InterruptedException {
@@ -187,6 +182,6 @@ final class ServerMonitor {
     }
 
     void close() {
-        lookout.close();
+        cache.close();
     }
 }

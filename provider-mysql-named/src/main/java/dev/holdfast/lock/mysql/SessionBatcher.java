@@ -8,16 +8,15 @@ import dev.holdfast.lock.spi.support.Deadlines;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the requests of concurrent callers together in one session.
  *
- * <p>A JDBC read timeout closes the session. A request therefore runs on its caller's thread only if it is alone and no
- * other holder depends on the session, and a session with other holders waits for a late response. A caller that leaves
- * early takes its request out of the batch or, if the request was sent, leaves its result to be undone before the
- * session is checked in. This class is thread-safe.
+ * <p>A JDBC read timeout closes the session, and a suspended caller would keep renewals out of it. A request therefore
+ * runs on its caller's thread only if it is alone and a session without other holders is free, and a session with other
+ * holders waits for a late response. A caller that leaves early withdraws its request or, if the request was sent,
+ * leaves its result to be undone before the session is checked in. This class is thread-safe.
  *
  * @param <Q> the request type
  * @param <R> the result type
@@ -28,7 +27,11 @@ final class SessionBatcher<Q, R> {
 
     /** What a batch does. */
     interface Operation<Q, R> {
-        /** Checks out the session for these requests. */
+        /** Checks out a session for a lone request, if one is free that no other holder depends on. Does not block. */
+        @Nullable
+        MySqlSession tryCheckOut(Q request);
+
+        /** Checks out the session for these requests, on a background thread. */
         MySqlSession checkOut(List<Q> requests, long deadline) throws BackendException, InterruptedException;
 
         /** Returns the failure for a caller whose deadline passed before its batch had a session. */
@@ -45,11 +48,8 @@ final class SessionBatcher<Q, R> {
     }
 
     /** One caller's request, to be used once. */
-    static final class Ticket<Q, R> {
+    static final class Ticket<Q> {
         private final Q request;
-        /** A caller that leaves completes this future itself, so that exactly one side takes the result. */
-        private final CompletableFuture<R> result = new CompletableFuture<>();
-
         private volatile @Nullable MySqlSession session;
         private volatile boolean sessionMayBeStale;
 
@@ -73,7 +73,7 @@ final class SessionBatcher<Q, R> {
     private final TimeSource time;
     private final String name;
     private final Operation<Q, R> operation;
-    private final Batcher<Ticket<Q, R>, Boolean> batcher;
+    private final Batcher<Ticket<Q>, R> batcher;
 
     /** Creates a batcher for an operation that can use this many sessions at once; the name appears in messages. */
     SessionBatcher(MySqlContext context, String name, int sessions, Operation<Q, R> operation) {
@@ -85,82 +85,65 @@ final class SessionBatcher<Q, R> {
     }
 
     /** Runs a request and waits for its result until the deadline. */
-    R call(Ticket<Q, R> ticket, long deadline) throws BackendException, InterruptedException {
+    R call(Ticket<Q> ticket, long deadline) throws BackendException, InterruptedException {
         try {
-            batcher.call(name, ticket, deadline);
-        } catch (BackendException timedOut) {
-            if (ticket.result.completeExceptionally(timedOut)) {
-                throw ticket.session == null ? operation.noSession() : MySqlErrors.noResponse(context.server(), name);
-            }
-        } catch (InterruptedException e) {
-            if (ticket.result.completeExceptionally(e)) {
-                throw e;
-            }
-            Thread.currentThread().interrupt();
-        }
-        if (ticket.session == null && Thread.interrupted()) {
-            throw new InterruptedException();
-        }
-        return MySqlErrors.join(ticket.result);
-    }
-
-    private void send(List<Call<Ticket<Q, R>, Boolean>> batch, boolean mayBlock) {
-        if (mayBlock) {
-            checkOutAndRun(batch, true);
-        } else {
-            time.execute(() -> checkOutAndRun(batch, false));
+            return batcher.callOrWithdraw(
+                    ticket, deadline, operation::noSession, () -> MySqlErrors.noResponse(context.server(), name));
+        } catch (BackendException e) {
+            throw MySqlErrors.rethrowIfUnchecked(e);
         }
     }
 
-    private void checkOutAndRun(List<Call<Ticket<Q, R>, Boolean>> batch, boolean onCallersThread) {
+    private void send(List<Call<Ticket<Q>, R>> batch, boolean mayBlock) {
+        MySqlSession free = mayBlock ? operation.tryCheckOut(batch.get(0).request().request) : null;
+        if (free != null) {
+            runAndCheckIn(free, batch, batch.get(0).deadline(), false);
+            return;
+        }
+        context.pool().inBackground(() -> {
+            try {
+                checkOutAndRun(batch);
+            } catch (BackendException | InterruptedException | RuntimeException | Error e) {
+                fail(batch, e);
+            }
+        });
+    }
+
+    private void checkOutAndRun(List<Call<Ticket<Q>, R>> batch) throws BackendException, InterruptedException {
         long startedAt = time.nanoTime();
         long deadline = batch.get(0).deadline();
         List<Q> requests = new ArrayList<>(batch.size());
-        for (Call<Ticket<Q, R>, Boolean> call : batch) {
+        for (Call<Ticket<Q>, R> call : batch) {
             deadline = Deadlines.later(deadline, call.deadline());
             requests.add(call.request().request);
         }
-        MySqlSession session;
-        try {
-            session = operation.checkOut(requests, deadline);
-        } catch (BackendException | RuntimeException | Error e) {
-            fail(batch, e);
-            return;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            fail(batch, MySqlErrors.unavailable(context.server(), name + " was interrupted", null));
-            return;
-        }
+        MySqlSession session = operation.checkOut(requests, deadline);
         long now = time.nanoTime();
         // If getting the session used most of the time, a late response is likely and must not close the session.
-        boolean keepOpen = operation.hasOtherHolders(session, requests) || now - startedAt > deadline - now;
-        long timeout = keepOpen ? session.idleTimeout().toNanos() : deadline - now;
-        if (keepOpen && onCallersThread) {
-            time.execute(() -> runAndCheckIn(session, batch, timeout));
-        } else {
-            runAndCheckIn(session, batch, timeout);
-        }
+        boolean late = now - startedAt > deadline - now;
+        runAndCheckIn(session, batch, deadline, late);
     }
 
-    private void runAndCheckIn(MySqlSession session, List<Call<Ticket<Q, R>, Boolean>> batch, long timeoutNanos) {
+    private void runAndCheckIn(MySqlSession session, List<Call<Ticket<Q>, R>> batch, long deadline, boolean late) {
         try {
-            run(session, batch, timeoutNanos);
+            List<Q> requests = new ArrayList<>(batch.size());
+            batch.forEach(call -> requests.add(call.request().request));
+            boolean keepOpen = late || operation.hasOtherHolders(session, requests);
+            run(session, batch, keepOpen ? session.idleTimeout().toNanos() : deadline - time.nanoTime());
         } finally {
             context.pool().checkIn(session);
         }
     }
 
-    private void run(MySqlSession session, List<Call<Ticket<Q, R>, Boolean>> batch, long timeoutNanos) {
-        List<Call<Ticket<Q, R>, Boolean>> sent = new ArrayList<>(batch.size());
+    private void run(MySqlSession session, List<Call<Ticket<Q>, R>> batch, long timeoutNanos) {
+        List<Call<Ticket<Q>, R>> sent = new ArrayList<>(batch.size());
         List<Q> requests = new ArrayList<>(batch.size());
-        for (Call<Ticket<Q, R>, Boolean> call : batch) {
-            Ticket<Q, R> ticket = call.request();
+        for (Call<Ticket<Q>, R> call : batch) {
+            Ticket<Q> ticket = call.request();
             ticket.sessionMayBeStale = session.mayBeStale();
-            // A caller that leaves does these two steps in the opposite order, so one side sees the other.
+            // The session is set first, so that the caller of a claimed request always sees it.
             ticket.session = session;
-            if (ticket.result.isDone()) {
-                call.response().complete(true);
-            } else {
+            if (call.claim()) {
                 sent.add(call);
                 requests.add(ticket.request);
             }
@@ -181,28 +164,26 @@ final class SessionBatcher<Q, R> {
             } else {
                 fail(sent, e);
             }
-        } catch (RuntimeException | Error e) {
-            fail(sent, e);
+        } catch (Error e) {
+            // The session may hold locks that no caller has received.
+            context.pool().failAfterError(session);
+            throw e;
         }
     }
 
-    private void deliver(MySqlSession session, List<Call<Ticket<Q, R>, Boolean>> calls, List<R> results) {
+    private void deliver(MySqlSession session, List<Call<Ticket<Q>, R>> calls, List<R> results) {
         List<R> unwanted = new ArrayList<>();
         for (int i = 0; i < calls.size(); i++) {
-            if (!calls.get(i).request().result.complete(results.get(i))) {
+            if (!calls.get(i).response().complete(results.get(i))) {
                 unwanted.add(results.get(i));
             }
-            calls.get(i).response().complete(true);
         }
         if (!unwanted.isEmpty()) {
             operation.undo(session, unwanted);
         }
     }
 
-    private void fail(List<Call<Ticket<Q, R>, Boolean>> calls, Throwable failure) {
-        for (Call<Ticket<Q, R>, Boolean> call : calls) {
-            call.request().result.completeExceptionally(failure);
-            call.response().complete(true);
-        }
+    private void fail(List<Call<Ticket<Q>, R>> calls, Throwable failure) {
+        calls.forEach(call -> call.response().completeExceptionally(failure));
     }
 }

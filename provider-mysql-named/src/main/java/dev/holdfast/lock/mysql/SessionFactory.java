@@ -151,11 +151,8 @@ final class SessionFactory {
             throwRecentFailure();
             return null;
         }
-        if (!dedicatedPermits.tryAcquire()) {
-            return null;
-        }
         CompletableFuture<@Nullable MySqlSession> opened = new CompletableFuture<>();
-        time.execute(() -> {
+        Runnable opener = () -> {
             try {
                 MySqlSession session = openWithPermit(lease, Math.max(left, settings.operationTimeout()));
                 failedOpen = null;
@@ -168,7 +165,16 @@ final class SessionFactory {
             } catch (RuntimeException | Error e) {
                 opened.completeExceptionally(e);
             }
-        });
+        };
+        if (!dedicatedPermits.tryAcquire()) {
+            return null;
+        }
+        try {
+            time.execute(opener);
+        } catch (RuntimeException | Error noThread) {
+            dedicatedPermits.release();
+            throw noThread;
+        }
         boolean done = false;
         try {
             done = time.await(opened, deadline);
@@ -189,12 +195,16 @@ final class SessionFactory {
     }
 
     private MySqlSession openWithPermit(Duration lease, long timeoutNanos) throws BackendException {
+        MySqlSession session = null;
         try {
-            MySqlSession session = open(false, lease, timeoutNanos);
+            session = open(false, lease, timeoutNanos);
             session.whenClosed(dedicatedPermits::release);
             return session;
         } catch (BackendException | RuntimeException | Error e) {
             dedicatedPermits.release();
+            if (session != null) {
+                session.abort();
+            }
             throw e;
         }
     }

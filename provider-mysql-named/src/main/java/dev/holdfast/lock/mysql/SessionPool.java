@@ -2,14 +2,13 @@ package dev.holdfast.lock.mysql;
 
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +18,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Uncontended locks use up to {@code sessions} <em>shared</em> sessions. A contended lock gets a <em>dedicated</em>
  * session, because waiting at the server blocks the session; there are at most {@code waiting-sessions} of those.
  * Sessions without locks are closed after a few seconds.
+ *
+ * <p>A renewal needs the session of its lock, and a caller's thread can be suspended at any blocking point for longer
+ * than a lease. Only background threads may therefore wait for a session or own one that other holders depend on. A
+ * caller's thread uses the {@code tryCheckOut} methods, or a dedicated session.
  *
  * <p>This class is thread-safe.
  */
@@ -32,13 +35,16 @@ final class SessionPool {
     private final TimeSource time;
     private final BiConsumer<MySqlSession, BackendException> onFailure;
 
-    private final ReentrantLock lock = new ReentrantLock();
+    /** Created in advance, because the error may be an OutOfMemoryError. */
+    private final BackendException brokenByError;
+
+    private final Mutex mutex = new Mutex();
     private final SharedSessions shared;
     private final DedicatedSessions dedicated;
-    private boolean evictionScheduled;
+    private final SingleTimer sweeper;
     private volatile boolean closed;
 
-    /** Creates an empty pool that calls {@code onFailure} before it closes a failed session. */
+    /** Creates an empty pool that calls {@code onFailure}, at least once, before it closes a failed session. */
     SessionPool(
             SessionFactory factory,
             MySqlSettings settings,
@@ -49,7 +55,12 @@ final class SessionPool {
         this.time = time;
         this.onFailure = onFailure;
         this.dedicated = new DedicatedSessions(settings.sessions());
-        this.shared = new SharedSessions(this, factory, settings, time);
+        this.shared = new SharedSessions(this, mutex, factory, settings, time);
+        this.sweeper = new SingleTimer(time, this::sweep);
+        this.brokenByError = new BackendException(
+                BackendException.Kind.UNCLEAR,
+                settings.server() + ": an error in this process, such as a full heap, left the session's state unknown",
+                null);
     }
 
     /**
@@ -62,6 +73,17 @@ final class SessionPool {
     MySqlSession checkOutShared(Duration lease, boolean exclusive, long deadline)
             throws BackendException, InterruptedException {
         return shared.checkOut(lease, exclusive, deadline);
+    }
+
+    /** Checks out a shared session without locks, if one is free. */
+    @Nullable
+    MySqlSession tryCheckOutEmpty() {
+        return mutex.<@Nullable MySqlSession>get(shared::takeEmpty);
+    }
+
+    /** Checks out the session of a hold, if that session is free and has no other hold. */
+    boolean tryCheckOutAlone(MySqlHold hold, HoldRegistry holds) {
+        return mutex.get(() -> hold.session().holds() == 1 && holds.contains(hold) && take(hold.session()));
     }
 
     /** Returns the failure for a caller that got no shared session before its deadline. */
@@ -82,7 +104,12 @@ final class SessionPool {
         }
         MySqlSession opened = factory.openDedicated(lease, deadline, this::checkIn);
         if (opened != null) {
-            runLocked(() -> dedicated.add(opened));
+            try {
+                mutex.run(() -> dedicated.add(opened));
+            } catch (Error e) {
+                failAfterError(opened);
+                throw e;
+            }
             discardIfClosed(opened);
         }
         return opened;
@@ -96,47 +123,63 @@ final class SessionPool {
     }
 
     private @Nullable MySqlSession checkOutIdleDedicated(Predicate<MySqlSession> suitable) {
-        return this.<@Nullable MySqlSession>locked(() -> dedicated.checkOutIdle(suitable));
+        return mutex.<@Nullable MySqlSession>get(() -> dedicated.checkOutIdle(suitable));
     }
 
     /** Checks out a specific session, which may have failed meanwhile. Returns false at the deadline. */
-    @SuppressWarnings("CollectionUndefinedEquality") // futures are compared by identity
     boolean checkOut(MySqlSession session, long deadline) throws InterruptedException {
         CompletableFuture<Void> waiter = new CompletableFuture<>();
-        lock.lock();
-        try {
-            if (!session.checkedOut) {
-                session.checkedOut = true;
-                dedicated.markActive(session);
-                return true;
-            }
-            session.waiters.add(waiter);
-        } finally {
-            lock.unlock();
+        if (mutex.get(() -> take(session) || !session.waiters.add(waiter))) {
+            return true;
         }
-        // A waiter that is no longer queued has been given the session.
         try {
-            return time.await(waiter, deadline) || !locked(() -> session.waiters.remove(waiter));
-        } catch (InterruptedException e) {
-            if (!locked(() -> session.waiters.remove(waiter))) {
+            return time.await(waiter, deadline) || !stopWaiting(session, waiter);
+        } catch (InterruptedException | RuntimeException | Error e) {
+            if (!stopWaiting(session, waiter)) {
                 checkIn(session);
             }
             throw e;
         }
     }
 
-    /** Returns a session to the pool, or passes it to the next waiter. */
-    void checkIn(MySqlSession session) {
-        if (locked(() -> !passOn(session) && !keep(session)) && !session.hasFailed()) {
-            inBackground(() -> factory.close(session));
+    private boolean take(MySqlSession session) {
+        if (session.checkedOut) {
+            return false;
+        }
+        dedicated.markActive(session);
+        session.checkedOut = true;
+        return true;
+    }
+
+    /** Returns false if the waiter has been given the session. */
+    @SuppressWarnings("CollectionUndefinedEquality") // futures are compared by identity
+    private boolean stopWaiting(MySqlSession session, CompletableFuture<Void> waiter) {
+        mutex.lock();
+        try {
+            return session.waiters.remove(waiter);
+        } finally {
+            mutex.unlock();
         }
     }
 
-    /** Callers that need this very session, to renew or release its locks, come first. */
+    /** Returns a session to the pool, or passes it to the next waiter. Works while the heap is full. */
+    void checkIn(MySqlSession session) {
+        boolean surplus;
+        mutex.lock();
+        try {
+            surplus = !passOn(session) && !keep(session);
+        } finally {
+            mutex.unlock();
+        }
+        if (surplus && !session.hasFailed()) {
+            dispose(session, false);
+        }
+    }
+
+    /** Renewals and releases need this very session, so they come before acquires. */
     private boolean passOn(MySqlSession session) {
-        CompletableFuture<Void> waiter = session.waiters.poll();
-        if (waiter != null) {
-            waiter.complete(null);
+        if (!session.waiters.isEmpty()) {
+            session.waiters.remove(0).complete(null);
             return true;
         }
         return session.isShared() && !session.hasFailed() && shared.offer(session);
@@ -146,24 +189,23 @@ final class SessionPool {
     private boolean keep(MySqlSession session) {
         session.checkedOut = false;
         session.markIdle();
-        if (session.holds() > 0) {
+        if (session.holds() > 0 && !session.hasFailed()) {
             return true;
         }
-        scheduleEviction(session);
-        if (session.isShared()) {
+        scheduleSweep(session);
+        if (session.isShared() || session.hasFailed()) {
             return true;
         }
-        if (closed || session.hasFailed()) {
+        if (closed) {
             dedicated.remove(session);
             return false;
         }
         return dedicated.keepIdle(session);
     }
 
-    private void scheduleEviction(MySqlSession session) {
-        if (!evictionScheduled && !closed) {
-            evictionScheduled = true;
-            time.schedule(this::evictIdle, time.nanoTime() + maxIdle(session));
+    private void scheduleSweep(MySqlSession session) {
+        if (!closed) {
+            sweeper.scheduleIn(maxIdle(session));
         }
     }
 
@@ -172,14 +214,15 @@ final class SessionPool {
         return Math.min(MAX_IDLE, session.idleTimeout().toNanos() / 2);
     }
 
-    private void evictIdle() {
-        List<MySqlSession> evicted = locked(() -> {
-            evictionScheduled = false;
+    /** Closes the sessions that have been idle for too long, and failed ones that an error has left in the pool. */
+    private void sweep() {
+        mutex.get(() -> all().filter(MySqlSession::hasFailed).toList()).forEach(this::closeIfFailed);
+        List<MySqlSession> evicted = mutex.get(() -> {
             List<MySqlSession> expired = removeIdle(session -> time.nanoTime() - session.idleSince >= maxIdle(session));
-            all().filter(SessionPool::isIdle).findAny().ifPresent(this::scheduleEviction);
+            all().filter(SessionPool::isIdle).findAny().ifPresent(this::scheduleSweep);
             return expired;
         });
-        evicted.forEach(session -> time.execute(() -> factory.close(session)));
+        evicted.forEach(session -> dispose(session, false));
     }
 
     private List<MySqlSession> removeIdle(Predicate<MySqlSession> filter) {
@@ -201,7 +244,7 @@ final class SessionPool {
     }
 
     private static boolean isIdle(MySqlSession session) {
-        return !session.checkedOut && session.holds() == 0;
+        return !session.checkedOut && session.holds() == 0 && !session.hasFailed();
     }
 
     private Stream<MySqlSession> all() {
@@ -210,23 +253,38 @@ final class SessionPool {
 
     /** Marks a session as failed, notifies its holders, and only then closes it. */
     void fail(MySqlSession session, BackendException cause) {
-        if (session.fail(cause)) {
-            onFailure.accept(session, cause);
+        session.fail(cause);
+        closeIfFailed(session);
+    }
+
+    /** Fails a session after an error, which may have ended the driver's work between a request and its response. */
+    void failAfterError(MySqlSession session) {
+        fail(session, brokenByError);
+    }
+
+    /**
+     * Notifies the holders of a failed session and closes it, unless that has been done. If an error ends the
+     * notification, the session stays open until a later call succeeds.
+     */
+    void closeIfFailed(MySqlSession session) {
+        BackendException failure = session.failure();
+        if (failure != null && !session.discarded) {
+            scheduleSweep(session);
+            onFailure.accept(session, failure);
             discard(session);
         }
     }
 
     /** Fails every session that matches, including those with locks or requests. */
     void failAll(Predicate<MySqlSession> filter, BackendException cause) {
-        locked(() -> all().filter(filter).toList()).forEach(session -> fail(session, cause));
+        mutex.get(() -> all().filter(filter).toList()).forEach(session -> fail(session, cause));
     }
 
     /** Closes the idle sessions. After a failover they still lead to the old primary, and new ones to its successor. */
     void discardIdle(BackendException cause) {
-        for (MySqlSession session : locked(() -> removeIdle(any -> true))) {
-            if (session.fail(cause)) {
-                discard(session);
-            }
+        for (MySqlSession session : mutex.get(() -> removeIdle(any -> true))) {
+            session.fail(cause);
+            discard(session);
         }
     }
 
@@ -238,19 +296,33 @@ final class SessionPool {
     }
 
     private void discard(MySqlSession session) {
-        runLocked(() -> {
+        boolean first = mutex.get(() -> {
             remove(session);
             session.waiters.forEach(waiter -> waiter.complete(null));
             session.waiters.clear();
+            boolean wasDiscarded = session.discarded;
+            session.discarded = true;
+            return !wasDiscarded;
         });
-        inBackground(session::abort);
+        if (first) {
+            dispose(session, true);
+        }
+    }
+
+    /** Closes the connection of a session that has left the pool. */
+    private void dispose(MySqlSession session, boolean abort) {
+        try {
+            inBackground(abort ? session::abort : () -> factory.close(session));
+        } catch (RuntimeException | Error noThread) {
+            session.abort();
+        }
     }
 
     /** Closes all sessions and the connection source. */
     void close() {
         List<MySqlSession> idle = new ArrayList<>();
         List<MySqlSession> busy = new ArrayList<>();
-        runLocked(() -> {
+        mutex.run(() -> {
             closed = true;
             all().forEach(session -> {
                 (session.checkedOut ? busy : idle).add(session);
@@ -263,7 +335,7 @@ final class SessionPool {
     }
 
     /** A closed client has no background threads, so the task then runs on the calling thread. */
-    private void inBackground(Runnable task) {
+    void inBackground(Runnable task) {
         if (closed) {
             task.run();
         } else {
@@ -278,24 +350,6 @@ final class SessionPool {
     void requireOpen() throws BackendException {
         if (closed) {
             throw MySqlErrors.unavailable(settings.server(), "the lock client is closed", null);
-        }
-    }
-
-    void runLocked(Runnable action) {
-        lock.lock();
-        try {
-            action.run();
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    <T extends @Nullable Object> T locked(Supplier<T> action) {
-        lock.lock();
-        try {
-            return action.get();
-        } finally {
-            lock.unlock();
         }
     }
 }

@@ -12,11 +12,13 @@ import java.util.function.LongFunction;
 final class SessionTerminator {
     private static final long POLL_INTERVAL = Duration.ofMillis(2).toNanos();
 
+    private final SessionPool pool;
     private final StatementRunner runner;
     private final String server;
     private final TimeSource time;
 
-    SessionTerminator(StatementRunner runner, String server, TimeSource time) {
+    SessionTerminator(SessionPool pool, StatementRunner runner, String server, TimeSource time) {
+        this.pool = pool;
         this.runner = runner;
         this.server = server;
         this.time = time;
@@ -24,6 +26,8 @@ final class SessionTerminator {
 
     /** Returns once the server has confirmed that a failed session is gone, so that its locks are free. */
     void terminate(MySqlSession target, long deadline) throws BackendException, InterruptedException {
+        // Another thread may still be telling the holders, and the server must not free their locks before that.
+        pool.closeIfFailed(target);
         while (!target.isTerminated()) {
             if (!killIfPresent(target, "closing a failed session", MySqlDialect::killConnection, deadline)) {
                 target.markTerminated();

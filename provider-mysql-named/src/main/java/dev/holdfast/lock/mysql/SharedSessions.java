@@ -2,16 +2,17 @@ package dev.holdfast.lock.mysql;
 
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The sessions that uncontended locks share: opens up to {@code sessions} of them, and queues callers while all are in
- * use. This class is part of a {@link SessionPool}, whose lock guards its state.
+ * use. This class is part of a {@link SessionPool}, whose mutex guards its state. The methods that undo a step
+ * allocate nothing, so they work while the heap is full.
  */
 final class SharedSessions {
     /** After a session fails to open, the existing ones are used for this long before the next attempt. */
@@ -19,27 +20,33 @@ final class SharedSessions {
 
     /** A caller that waits for a session. The thread that removes it from the queue completes its result. */
     private static final class Waiter {
-        /** A null result tells the caller to try again. */
+        /** A null result without a failure tells the caller to try again. */
         final CompletableFuture<@Nullable MySqlSession> result = new CompletableFuture<>();
 
         /** Whether a new session is opening for this caller. */
         boolean opens;
         /** Whether the caller declines sessions that hold locks. */
         boolean exclusive;
+        /** Why no session could be opened. */
+        @Nullable
+        Throwable failure;
     }
 
     private final SessionPool pool;
+    private final Mutex mutex;
     private final SessionFactory factory;
     private final MySqlSettings settings;
     private final TimeSource time;
 
-    private final List<MySqlSession> sessions = new ArrayList<>();
+    private final List<MySqlSession> sessions;
     private final List<Waiter> waiters = new ArrayList<>();
     private int opening;
     private long nextOpenAt;
 
-    SharedSessions(SessionPool pool, SessionFactory factory, MySqlSettings settings, TimeSource time) {
+    SharedSessions(SessionPool pool, Mutex mutex, SessionFactory factory, MySqlSettings settings, TimeSource time) {
         this.pool = pool;
+        this.mutex = mutex;
+        this.sessions = new ArrayList<>(settings.sessions());
         this.factory = factory;
         this.settings = settings;
         this.time = time;
@@ -53,19 +60,16 @@ final class SharedSessions {
         while (true) {
             Waiter waiter = new Waiter();
             boolean opens = mayOpen;
-            MySqlSession session = pool.<@Nullable MySqlSession>locked(() -> takeOrEnqueue(waiter, opens, exclusive));
+            MySqlSession session = mutex.<@Nullable MySqlSession>get(() -> takeOrEnqueue(waiter, opens, exclusive));
+            if (session == null) {
+                mayOpen &= !waiter.opens;
+                session = await(waiter, lease, deadline);
+            }
             if (session != null) {
-                return session;
-            }
-            if (waiter.opens) {
-                mayOpen = false;
-                // A session that opens too late for this caller still serves others.
-                long timeout = Math.max(deadline - time.nanoTime(), 3 * settings.operationTimeout());
-                time.execute(() -> open(lease, timeout, waiter));
-            }
-            session = await(waiter, deadline);
-            if (session != null && !session.hasFailed()) {
-                return session;
+                if (!session.hasFailed()) {
+                    return session;
+                }
+                pool.closeIfFailed(session);
             }
             pool.requireOpen();
         }
@@ -104,26 +108,40 @@ final class SharedSessions {
     }
 
     /** Returns null if the caller should try again. */
-    private @Nullable MySqlSession await(Waiter waiter, long deadline) throws BackendException, InterruptedException {
+    private @Nullable MySqlSession await(Waiter waiter, Duration lease, long deadline)
+            throws BackendException, InterruptedException {
         try {
-            long now = time.nanoTime();
-            if (waiter.opens && !time.await(waiter.result, now + (deadline - now) / 2)) {
-                pool.runLocked(() -> acceptAnySession(waiter));
+            if (waiter.opens) {
+                long now = time.nanoTime();
+                // A session that opens too late for this caller still serves others.
+                startOpening(lease, Math.max(deadline - now, 3 * settings.operationTimeout()), waiter);
+                if (!time.await(waiter.result, now + (deadline - now) / 2)) {
+                    mutex.run(() -> acceptAnySession(waiter));
+                }
             }
             time.await(waiter.result, deadline);
-        } catch (InterruptedException e) {
-            if (!pool.locked(() -> waiters.remove(waiter)) && !waiter.result.isCompletedExceptionally()) {
-                MySqlSession unwanted = waiter.result.join();
-                if (unwanted != null) {
-                    pool.checkIn(unwanted);
-                }
+        } catch (InterruptedException | RuntimeException | Error e) {
+            MySqlSession unwanted = stopWaiting(waiter) ? null : waiter.result.getNow(null);
+            if (unwanted != null) {
+                pool.checkIn(unwanted);
             }
             throw e;
         }
-        if (pool.locked(() -> waiters.remove(waiter))) {
+        if (stopWaiting(waiter)) {
             throw timedOut();
         }
-        return MySqlErrors.join(waiter.result);
+        Throwable failure = waiter.failure;
+        return failure == null ? waiter.result.join() : MySqlErrors.join(CompletableFuture.failedFuture(failure));
+    }
+
+    /** Returns false if the waiter has its result. */
+    private boolean stopWaiting(Waiter waiter) {
+        mutex.lock();
+        try {
+            return waiters.remove(waiter);
+        } finally {
+            mutex.unlock();
+        }
     }
 
     private void acceptAnySession(Waiter waiter) {
@@ -137,7 +155,7 @@ final class SharedSessions {
 
     /** Returns the failure for a caller that got no session before its deadline. */
     BackendException timedOut() {
-        return pool.locked(() -> opening > 0)
+        return mutex.get(() -> opening > 0)
                 ? factory.timedOut()
                 : MySqlErrors.unavailable(
                         settings.server(),
@@ -146,19 +164,31 @@ final class SharedSessions {
                         null);
     }
 
+    private void startOpening(Duration lease, long timeout, Waiter initiator) {
+        try {
+            time.execute(() -> open(lease, timeout, initiator));
+        } catch (RuntimeException | Error noThread) {
+            openFailed(initiator, noThread);
+        }
+    }
+
     private void open(Duration lease, long timeout, Waiter initiator) {
         MySqlSession session;
         try {
             session = factory.open(true, lease, timeout);
         } catch (BackendException | RuntimeException | Error e) {
-            pool.runLocked(() -> openFailed(initiator, e));
+            openFailed(initiator, e);
             return;
         }
-        boolean taken = pool.locked(() -> {
+        boolean taken;
+        mutex.lock();
+        try {
             opening--;
             sessions.add(session);
-            return waiters.remove(initiator) && initiator.result.complete(session);
-        });
+            taken = waiters.remove(initiator) && initiator.result.complete(session);
+        } finally {
+            mutex.unlock();
+        }
         if (!taken) {
             pool.checkIn(session);
         }
@@ -167,15 +197,32 @@ final class SharedSessions {
 
     /** Fails the initiator if no session exists. Otherwise it retries, as do waiters that open no session. */
     private void openFailed(Waiter initiator, Throwable failure) {
-        opening--;
-        nextOpenAt = time.nanoTime() + REOPEN_DELAY;
-        if (sessions.isEmpty() && waiters.remove(initiator)) {
-            initiator.result.completeExceptionally(failure);
+        mutex.lock();
+        try {
+            opening--;
+            nextOpenAt = time.nanoTime() + REOPEN_DELAY;
+            if (waiters.remove(initiator)) {
+                initiator.failure = sessions.isEmpty() ? failure : null;
+                initiator.result.complete(null);
+            }
+            while (wakeFirst()) {}
+        } finally {
+            mutex.unlock();
         }
-        wake(waiter -> waiter == initiator || !waiter.opens);
     }
 
-    // The caller of the following methods holds the pool's lock.
+    // The caller of the following methods holds the mutex.
+
+    /** Implements {@link SessionPool#tryCheckOutEmpty}. */
+    @Nullable
+    MySqlSession takeEmpty() {
+        MySqlSession best = leastUsed();
+        if (best == null || best.holds() > 0 || best.hasFailed()) {
+            return null;
+        }
+        best.checkedOut = true;
+        return best;
+    }
 
     List<MySqlSession> all() {
         return sessions;
@@ -183,31 +230,33 @@ final class SharedSessions {
 
     /** Passes a checked-out session to the first waiter that accepts it, and returns whether there was one. */
     boolean offer(MySqlSession session) {
-        return completeFirst(waiter -> !waiter.exclusive || session.holds() == 0, session);
-    }
-
-    /** Forgets a session, and lets a waiter open its replacement. */
-    void remove(MySqlSession session) {
-        sessions.remove(session);
-        completeFirst(waiter -> !waiter.opens, null);
-    }
-
-    void clear() {
-        sessions.clear();
-        wake(waiter -> true);
-    }
-
-    private boolean completeFirst(Predicate<Waiter> filter, @Nullable MySqlSession result) {
         for (int i = 0; i < waiters.size(); i++) {
-            if (filter.test(waiters.get(i))) {
-                return waiters.remove(i).result.complete(result);
+            if (!waiters.get(i).exclusive || session.holds() == 0) {
+                return waiters.remove(i).result.complete(session);
             }
         }
         return false;
     }
 
-    private void wake(Predicate<Waiter> filter) {
-        waiters.stream().filter(filter).forEach(waiter -> waiter.result.complete(null));
-        waiters.removeIf(filter);
+    /** Forgets a session, and lets a waiter open its replacement. */
+    void remove(MySqlSession session) {
+        sessions.remove(session);
+        wakeFirst();
+    }
+
+    void clear() {
+        sessions.clear();
+        waiters.forEach(waiter -> waiter.result.complete(null));
+        waiters.clear();
+    }
+
+    /** Tells the first waiter that opens no session to try again, and returns whether there was one. */
+    private boolean wakeFirst() {
+        for (int i = 0; i < waiters.size(); i++) {
+            if (!waiters.get(i).opens) {
+                return waiters.remove(i).result.complete(null);
+            }
+        }
+        return false;
     }
 }

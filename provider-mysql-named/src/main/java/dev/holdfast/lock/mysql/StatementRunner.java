@@ -3,23 +3,29 @@ package dev.holdfast.lock.mysql;
 import dev.holdfast.lock.mysql.MySqlSession.Request;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Batcher;
+import dev.holdfast.lock.spi.support.Batcher.Call;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 
 /**
  * Runs requests in sessions within a deadline, and translates their failures.
  *
- * <p>A JDBC read timeout closes the connection, which frees all of its locks. A request in a session that other holders
- * depend on therefore runs on a background thread: the caller leaves at its deadline, and the response is still read.
- * All other requests run on the caller's thread, which is faster.
+ * <p>A background thread checks the session out and runs the request, so a suspended caller never owns a session. The
+ * caller leaves at its deadline. A JDBC read timeout closes the connection, which frees all of its locks, so a session
+ * with holders keeps waiting for a late response.
  */
 final class StatementRunner {
     /** Determines the idle timeout of a session that is opened for something other than a lock. */
     static final Duration DEFAULT_LEASE = Duration.ofSeconds(30);
+
+    /** The part of a call that runs in the background. */
+    private interface Task<T> {
+        T run(Call<String, T> call) throws BackendException, InterruptedException;
+    }
 
     private final SessionPool pool;
     private final String server;
@@ -35,26 +41,44 @@ final class StatementRunner {
     /** Runs an idempotent request in any shared session, and retries if that session turns out to be stale. */
     <T> T runInAnySession(String operation, Duration lease, long deadline, Request<T> request)
             throws BackendException, InterruptedException {
-        while (true) {
-            MySqlSession session = pool.checkOutShared(lease, false, deadline);
-            boolean mayBeStale = session.mayBeStale();
-            try {
-                return runAndCheckIn(session, session.holds() > 0, operation, deadline, request);
-            } catch (BackendException e) {
-                if (!mayBeStale || !wasDisconnected(session, e) || Deadlines.hasPassed(time, deadline)) {
-                    throw e;
+        return inBackground(operation, deadline, pool::noSharedSession, call -> {
+            while (true) {
+                MySqlSession session = pool.checkOutShared(lease, false, deadline);
+                boolean mayBeStale = session.mayBeStale();
+                try {
+                    return runAndCheckIn(session, session.holds() > 0, call, request);
+                } catch (BackendException e) {
+                    if (!mayBeStale || !wasDisconnected(session, e) || Deadlines.hasPassed(time, deadline)) {
+                        throw e;
+                    }
                 }
             }
-        }
+        });
     }
 
     /** Runs a request in a specific session, and keeps the session open if the response is late. */
     <T> T runInSession(MySqlSession session, String operation, long deadline, Request<T> request)
             throws BackendException, InterruptedException {
-        if (!pool.checkOut(session, deadline)) {
-            throw MySqlErrors.noResponse(server, "an earlier request");
-        }
-        return runAndCheckIn(session, true, operation, deadline, request);
+        Supplier<BackendException> stillBusy = () -> MySqlErrors.noResponse(server, "an earlier request");
+        return inBackground(operation, deadline, stillBusy, call -> {
+            if (!pool.checkOut(session, deadline)) {
+                throw stillBusy.get();
+            }
+            return runAndCheckIn(session, true, call, request);
+        });
+    }
+
+    /** Waits until the request that is running in a session has ended. */
+    void awaitRunningRequest(MySqlSession session, long deadline) throws BackendException, InterruptedException {
+        Supplier<BackendException> stillBusy =
+                () -> MySqlErrors.unavailable(server, "an earlier request has no response yet", null);
+        inBackground("an earlier request", deadline, stillBusy, call -> {
+            if (!pool.checkOut(session, deadline)) {
+                throw stillBusy.get();
+            }
+            pool.checkIn(session);
+            return true;
+        });
     }
 
     /** Returns whether a request failed because its connection was broken, so that another session may succeed. */
@@ -65,55 +89,55 @@ final class StatementRunner {
     }
 
     /**
-     * Runs a request in a session that the caller has checked out, and checks the session in afterwards.
+     * Runs a request in a session that this thread has checked out, and checks the session in afterwards.
      *
      * @param keepOpen whether the session must survive a response that misses the deadline
      */
-    private <T> T runAndCheckIn(
-            MySqlSession session, boolean keepOpen, String operation, long deadline, Request<T> request)
-            throws BackendException, InterruptedException {
-        if (keepOpen) {
-            return await(start(session, operation, request), operation, deadline);
-        }
+    private <T> T runAndCheckIn(MySqlSession session, boolean keepOpen, Call<String, T> call, Request<T> request)
+            throws BackendException {
         try {
-            return run(session, operation, deadline - time.nanoTime(), request);
+            if (!call.claim()) {
+                throw MySqlErrors.unavailable(server, "the caller left before " + call.request(), null);
+            }
+            long timeout = keepOpen ? session.idleTimeout().toNanos() : call.deadline() - time.nanoTime();
+            return run(session, call.request(), timeout, request);
         } finally {
             pool.checkIn(session);
         }
     }
 
-    private <T> CompletableFuture<T> start(MySqlSession session, String operation, Request<T> request) {
-        CompletableFuture<T> response = new CompletableFuture<>();
-        time.execute(() -> {
-            try {
-                response.complete(run(session, operation, session.idleTimeout().toNanos(), request));
-            } catch (BackendException | RuntimeException | Error e) {
-                response.completeExceptionally(e);
-            } finally {
-                pool.checkIn(session);
-            }
-        });
-        return response;
+    /** Runs the task as a batch of one, so that a caller that leaves withdraws a request that was not sent. */
+    private <T> T inBackground(String operation, long deadline, Supplier<BackendException> notSent, Task<T> task)
+            throws BackendException, InterruptedException {
+        Batcher<String, T> single =
+                new Batcher<>(time, 1, 1, (calls, mayBlock) -> pool.inBackground(() -> respond(calls.get(0), task)));
+        try {
+            return single.callOrWithdraw(operation, deadline, notSent, () -> MySqlErrors.noResponse(server, operation));
+        } catch (BackendException e) {
+            throw MySqlErrors.rethrowIfUnchecked(e);
+        }
     }
 
-    /** A caller that leaves completes the future itself, so that exactly one side takes the result. */
-    private <T> T await(CompletableFuture<T> response, String operation, long deadline)
-            throws BackendException, InterruptedException {
+    private static <T> void respond(Call<String, T> call, Task<T> task) {
         try {
-            if (!time.await(response, deadline) && response.completeExceptionally(new TimeoutException())) {
-                throw MySqlErrors.noResponse(server, operation);
-            }
-        } catch (InterruptedException e) {
-            if (response.completeExceptionally(e)) {
-                throw e;
-            }
-            Thread.currentThread().interrupt();
+            call.response().complete(task.run(call));
+        } catch (BackendException | InterruptedException | RuntimeException | Error e) {
+            call.response().completeExceptionally(e);
         }
-        return MySqlErrors.join(response);
     }
 
     /** Runs a request on the calling thread. Fails the session if an error leaves its state unknown. */
     <T> T run(MySqlSession session, String operation, long timeoutNanos, Request<T> request) throws BackendException {
+        try {
+            return runAndTranslate(session, operation, timeoutNanos, request);
+        } catch (Error e) {
+            pool.failAfterError(session);
+            throw e;
+        }
+    }
+
+    private <T> T runAndTranslate(MySqlSession session, String operation, long timeoutNanos, Request<T> request)
+            throws BackendException {
         BackendException earlier = session.failure();
         if (earlier != null) {
             throw MySqlErrors.unavailable(server, "the session ended before " + operation, earlier);

@@ -1,0 +1,19 @@
+package dev.holdfast.lock.mysql;
+
+import dev.holdfast.lock.testing.HolderScenario;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Runs the holder scenarios with the default limits, so eight waiters wait at the server and the others poll. */
+@Tag("full")
+class MySqlHolderScenariosIT {
+    @ParameterizedTest
+    @EnumSource
+    void holderSurvives(HolderScenario scenario) throws Exception {
+        // A server of its own, because other tests count locks and sessions.
+        try (TestServer server = TestServer.with()) {
+            scenario.assertSurvived(server.uri());
+        }
+    }
+}
