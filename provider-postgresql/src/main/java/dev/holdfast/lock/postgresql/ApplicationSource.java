@@ -58,6 +58,10 @@ final class ApplicationSource implements ConnectionSource {
         try {
             prepare(connection);
             return connection;
+        } catch (Error e) {
+            // The driver may have stopped between a request and its response.
+            giveBack(connection, true);
+            throw e;
         } catch (SQLException | RuntimeException e) {
             ConnectionSource.closeQuietly(connection);
             throw e;
@@ -90,6 +94,9 @@ final class ApplicationSource implements ConnectionSource {
     @Override
     public void giveBack(Connection connection, boolean broken) {
         try {
+            if (broken) {
+                ConnectionSource.abort(connection);
+            }
             // On a broken connection this call fails, which makes a pool evict the connection.
             connection.setAutoCommit(!manualCommit.remove(connection));
         } catch (SQLException e) {

@@ -16,7 +16,7 @@ interface ConnectionSource {
         return borrow();
     }
 
-    /** Takes a connection back. A broken one has been aborted already. */
+    /** Takes a connection back. A broken one has been aborted, unless an error prevented that. */
     void giveBack(Connection connection, boolean broken);
 
     /** Returns whether a caller has been waiting for a connection that only another borrower can free. */

@@ -16,46 +16,66 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.TokenCounter;
 import dev.holdfast.lock.spi.support.Backends;
 import dev.holdfast.lock.spi.support.Deadlines;
+import java.lang.invoke.MethodHandles;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
+import org.postgresql.util.GT;
+import org.postgresql.util.PSQLState;
 
 /** Implements the SPI for one PostgreSQL database by delegating to the other classes of this package. */
 final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogether, HandOver, Inspection, TokenCounter {
     private static final long MIN_LEASE_MILLIS = 100;
     private static final long MAX_TOKEN_FLOOR = 1L << 62;
 
-    private final RequestQueue requests;
+    private final JdbcWorkerPool workers;
     private final PostgresMonitor monitor;
     private final PostgresLockTable table;
     private final PostgresWaiters waiters;
     private final TimeSource time;
 
-    private PostgresBackend(ConnectionSource source, RequestQueue requests, PostgresSettings settings, TimeSource time)
+    private PostgresBackend(ConnectionSource source, JdbcWorkerPool workers, PostgresSettings settings, TimeSource time)
             throws BackendException, InterruptedException {
-        this.requests = requests;
+        this.workers = workers;
         this.time = time;
-        monitor = new PostgresMonitor(requests, settings, source.server(), time);
-        table = new PostgresLockTable(requests, monitor, settings.namespace());
+        monitor = new PostgresMonitor(workers, settings, source.server(), time);
+        table = new PostgresLockTable(workers, monitor, settings.namespace());
         waiters = new PostgresWaiters(source, table, monitor, settings.operationTimeout(), time);
     }
 
     /** Probes the server and returns the backend. Closes the source if that fails. */
     static PostgresBackend open(ConnectionSource source, PostgresSettings settings, TimeSource time)
             throws BackendException {
-        RequestQueue requests = new RequestQueue(source, settings, time);
+        initializeLateClasses();
+        JdbcWorkerPool workers = new JdbcWorkerPool(source, settings, time);
         try {
             return Backends.open(
-                    source.server(), requests::close, () -> new PostgresBackend(source, requests, settings, time));
+                    source.server(), workers::close, () -> new PostgresBackend(source, workers, settings, time));
         } catch (BackendException e) {
             if (PostgresErrors.isUnsuitable(e)) {
                 throw new LockConfigurationException(
                         "Cannot use PostgreSQL for locks", List.of(String.valueOf(e.getMessage())));
             }
             throw e;
+        }
+    }
+
+    /** A class whose initializer first runs while the heap is full stays unusable for the life of the process. */
+    private static void initializeLateClasses() {
+        try {
+            for (Class<?> type : List.of(
+                    PostgresErrors.class,
+                    PostgresMaintenance.class,
+                    BackendException.Kind.class,
+                    PSQLState.class,
+                    GT.class)) {
+                MethodHandles.lookup().ensureInitialized(type);
+            }
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException(e);
         }
     }
 
@@ -114,12 +134,12 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
     public List<HoldState> renew(List<Renewal> renewals, long deadline) throws InterruptedException {
         long sentAt = time.nanoTime();
         List<PostgresLockTable.Operation> operations = renewals.stream()
-                .map(each -> ((PostgresHold) each.hold()).operation("renew", each.lease()))
+                .map(each -> ((PostgresHold) each.hold()).operation(PostgresLockTable.RENEW, each.lease()))
                 .toList();
         List<HoldState> states = new ArrayList<>();
-        for (RequestQueue.Request<?, OptionalLong> request : table.submitAll(operations, deadline)) {
+        for (JdbcWorkerPool.Request<?, OptionalLong> request : table.submitRenewals(operations, deadline)) {
             try {
-                states.add(PostgresHold.state(requests.await(request).orElseThrow(), sentAt));
+                states.add(PostgresHold.state(workers.await(request).orElseThrow(), sentAt));
             } catch (BackendException e) {
                 states.add(new HoldState.Unknown(e));
             }
@@ -156,13 +176,19 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
             throw new IllegalArgumentException("The token floor must be at most " + MAX_TOKEN_FLOOR
                     + ", because all namespaces share one 64-bit sequence, which must not run out");
         }
-        monitor.raiseTokens(floor, deadline);
+        workers.call(
+                session -> {
+                    PostgresMaintenance.raiseTokens(session, monitor.snapshot().schema(), floor);
+                    return true;
+                },
+                deadline);
     }
 
+    /** Leaves held locks to expire, because the engine may have left a lock to its running holder. */
     @Override
     public void close() {
         monitor.close();
         waiters.close();
-        requests.close();
+        workers.close();
     }
 }

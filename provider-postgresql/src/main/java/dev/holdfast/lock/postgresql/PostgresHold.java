@@ -21,7 +21,7 @@ record PostgresHold(PostgresLockTable table, TimeSource time, String name, Strin
     @Override
     public HoldState renew(Duration lease, long deadline) throws BackendException, InterruptedException {
         long sentAt = time.nanoTime();
-        return state(table.apply(operation("renew", lease), deadline), sentAt);
+        return state(table.apply(operation(PostgresLockTable.RENEW, lease), deadline), sentAt);
     }
 
     @Override

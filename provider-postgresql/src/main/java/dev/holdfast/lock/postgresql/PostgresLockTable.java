@@ -17,8 +17,17 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the lock table, and changes it through the function in {@code schema.sql}. This class is thread-safe. */
+/**
+ * Reads the lock table, and changes it through the function in {@code schema.sql}. This class is thread-safe.
+ *
+ * <p>Locks are rows with a lease, because a session's advisory locks would end with their connection. One function
+ * locks the name, reads the clock and draws the token, in that order and in one round trip; a single upsert would draw
+ * its token before it waits for the row. Clients of different releases share the function, so a change of its behaviour
+ * needs a new version in its name.
+ */
 final class PostgresLockTable {
+    static final String RENEW = "renew";
+
     /** Returns NULL in place of a grant if the server is not the process that was probed. */
     private static final String APPLY = """
             SELECT CASE WHEN operation NOT IN ('try', 'acquire', 'hand-over') OR %s = ?
@@ -39,14 +48,14 @@ final class PostgresLockTable {
             Duration lease,
             @Nullable String argument) {}
 
-    private final RequestQueue requests;
+    private final JdbcWorkerPool workers;
     private final PostgresMonitor monitor;
     private final String namespace;
     /** Requests are batched if they share this instance. */
-    private final RequestQueue.Command<Operation, OptionalLong> apply = this::applyAll;
+    private final JdbcWorkerPool.Command<Operation, OptionalLong> apply = this::applyAll;
 
-    PostgresLockTable(RequestQueue requests, PostgresMonitor monitor, String namespace) {
-        this.requests = requests;
+    PostgresLockTable(JdbcWorkerPool workers, PostgresMonitor monitor, String namespace) {
+        this.workers = workers;
         this.monitor = monitor;
         this.namespace = namespace;
     }
@@ -64,10 +73,10 @@ final class PostgresLockTable {
     long apply(Operation operation, long deadline, Consumer<CompletableFuture<?>> onSubmit)
             throws BackendException, InterruptedException {
         for (boolean probed = false; ; probed = true) {
-            RequestQueue.Request<Operation, OptionalLong> request = submit(operation, deadline);
+            JdbcWorkerPool.Request<Operation, OptionalLong> request = submit(operation, deadline);
             onSubmit.accept(request.result);
             try {
-                OptionalLong result = requests.await(request);
+                OptionalLong result = workers.await(request);
                 if (result.isPresent()) {
                     return result.getAsLong();
                 }
@@ -80,13 +89,14 @@ final class PostgresLockTable {
         }
     }
 
-    /** Queues an operation without blocking. */
-    RequestQueue.Request<Operation, OptionalLong> submit(Operation operation, long deadline) {
-        return requests.submit(apply, operation, deadline);
+    /** Queues an operation without blocking. A renewal goes ahead of other operations. */
+    JdbcWorkerPool.Request<Operation, OptionalLong> submit(Operation operation, long deadline) {
+        return workers.submitAll(apply, List.of(operation), operation.type().equals(RENEW), deadline)
+                .get(0);
     }
 
-    List<RequestQueue.Request<Operation, OptionalLong>> submitAll(List<Operation> operations, long deadline) {
-        return requests.submitAll(apply, operations, deadline);
+    List<JdbcWorkerPool.Request<Operation, OptionalLong>> submitRenewals(List<Operation> renewals, long deadline) {
+        return workers.submitAll(apply, renewals, true, deadline);
     }
 
     private List<OptionalLong> applyAll(PostgresSession session, List<Operation> operations) throws SQLException {
@@ -131,7 +141,7 @@ final class PostgresLockTable {
 
     private List<LockStatus> select(String condition, long deadline, Object... parameters)
             throws BackendException, InterruptedException {
-        return requests.call(
+        return workers.call(
                 session -> session.query(
                         monitor.snapshot().schema(), SELECT + condition, PostgresLockTable::status, parameters),
                 deadline);

@@ -4,28 +4,16 @@ import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.LockBackend.Observed;
-import dev.holdfast.lock.spi.Lookout;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.ProbeCache;
 import java.sql.SQLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Probes the server at open, periodically and on demand, and caches the result. Each probe also validates the database
- * objects and deletes expired rows. This class is thread-safe.
+ * Probes the server at open, periodically and on demand, and caches the result. {@link PostgresMaintenance} runs
+ * between a probe and the publication of its result. This class is thread-safe.
  */
 final class PostgresMonitor {
-    /** Deletes the rows of crashed holders, once all their waiters have missed their turns. */
-    private static final String DELETE_EXPIRED = """
-            DELETE FROM holdfast_locks WHERE (namespace, name) IN (
-                SELECT namespace, name FROM holdfast_locks
-                WHERE expires_at + cardinality(waiters) * interval '500 ms' < now() LIMIT 5000 FOR UPDATE SKIP LOCKED)""";
-
-    /** Raises the sequence to a floor, or to the time in microseconds if the floor is 0. Never lowers it. */
-    private static final String RAISE_TOKENS = """
-            SELECT pg_advisory_xact_lock(1752132708, 1);
-            SELECT setval('holdfast_tokens', greatest(nextval('holdfast_tokens'),
-                coalesce(nullif(?, 0), (extract(epoch FROM clock_timestamp()) * 1000000)::bigint)))""";
-
     /**
      * The result of one probe, published as a whole so that a grant never mixes two probes.
      *
@@ -34,40 +22,36 @@ final class PostgresMonitor {
      */
     record Snapshot(String schema, long grantingProcess, String replication, Observed observed) {}
 
-    private final RequestQueue requests;
+    private final JdbcWorkerPool workers;
     private final PostgresSettings settings;
     private final String server;
     private final TimeSource time;
-    private final Lookout lookout;
-    private volatile Snapshot latest;
+    private final ProbeCache<Snapshot> cache;
     private volatile @Nullable BackendException lastFailure;
 
     /** Probes the server for the first time, and starts probing in the background. */
-    PostgresMonitor(RequestQueue requests, PostgresSettings settings, String server, TimeSource time)
+    PostgresMonitor(JdbcWorkerPool workers, PostgresSettings settings, String server, TimeSource time)
             throws BackendException, InterruptedException {
-        this.requests = requests;
+        this.workers = workers;
         this.settings = settings;
         this.server = server;
         this.time = time;
-        latest = probe(null);
-        lookout = new Lookout(time, latest.observed(), this::probeAgain);
-        lookout.probePeriodically();
+        cache = new ProbeCache<>(time, probe(null), Snapshot::observed, this::probeAgain);
+        cache.probePeriodically();
     }
 
     Snapshot snapshot() {
-        return latest;
+        return cache.snapshot();
     }
 
     Observed observed() {
-        // This call makes Lookout probe more often while the guarantees differ from those at open.
-        var unused = lookout.observed();
-        return latest.observed();
+        return cache.observed();
     }
 
     /** Waits for a new probe, after a request has found another server process or a missing object. */
     void refresh(long deadline) throws BackendException, InterruptedException {
-        lookout.again();
-        if (!lookout.awaitProbe(deadline)) {
+        cache.invalidate();
+        if (!cache.awaitProbe(deadline)) {
             BackendException failure = lastFailure;
             throw failure != null && failure.kind() == Kind.REFUSED
                     ? failure
@@ -75,20 +59,15 @@ final class PostgresMonitor {
         }
     }
 
-    void raiseTokens(long floor, long deadline) throws BackendException, InterruptedException {
-        requests.call(session -> session.query(latest.schema(), RAISE_TOKENS, row -> true, floor), deadline);
-    }
-
-    private Observed probeAgain() throws BackendException, InterruptedException {
+    private void probeAgain() throws BackendException, InterruptedException {
+        Snapshot last = cache.snapshot();
         try {
-            latest = probe(latest);
+            cache.publish(probe(last));
             lastFailure = null;
-            return latest.observed();
         } catch (BackendException e) {
             lastFailure = e;
             if (PostgresErrors.isUnsuitable(e)) {
-                Snapshot last = latest;
-                latest = new Snapshot(last.schema(), 0, last.replication(), last.observed());
+                cache.publish(new Snapshot(last.schema(), 0, last.replication(), last.observed()));
             }
             throw e;
         }
@@ -96,10 +75,13 @@ final class PostgresMonitor {
 
     private Snapshot probe(@Nullable Snapshot previous) throws BackendException, InterruptedException {
         // A probe needs several round trips, and the first one also connects.
-        return requests.call(session -> probe(session, previous), time.nanoTime() + 3 * settings.operationTimeout());
+        return workers.call(
+                session -> maintain(session, previous, read(session, previous)),
+                time.nanoTime() + 3 * settings.operationTimeout());
     }
 
-    private Snapshot probe(PostgresSession session, @Nullable Snapshot previous) throws SQLException {
+    /** Reads the server's state, and creates missing objects. */
+    private Snapshot read(PostgresSession session, @Nullable Snapshot previous) throws SQLException {
         if (previous != null) {
             // A connection that was dropped silently must not delay the grants that wait for this probe.
             session.abortAt(time.nanoTime() + settings.operationTimeout());
@@ -111,25 +93,26 @@ final class PostgresMonitor {
         String replication =
                 previous != null && probe.replication().isEmpty() ? previous.replication() : probe.replication();
         Observed observed = PostgresGuarantees.evaluate(probe, replication, schema, settings);
-        if (previous != null && observed.equals(previous.observed())) {
-            // The engine detects a change by object identity.
-            observed = previous.observed();
-        }
-        if (probe.readOnly()) {
-            return new Snapshot(schema, 0, replication, observed);
+        return new Snapshot(schema, probe.readOnly() ? 0 : probe.startedAt(), replication, observed);
+    }
+
+    /** Runs the maintenance that a snapshot needs before it is published, and returns that snapshot. */
+    private Snapshot maintain(PostgresSession session, @Nullable Snapshot previous, Snapshot next) throws SQLException {
+        if (next.grantingProcess() == 0) {
+            return next;
         }
         // Fewer than a million tokens are drawn per second, so the time exceeds any tokens that the server has lost.
-        boolean newProcess = previous == null || previous.grantingProcess() != probe.startedAt();
-        if (newProcess && settings.clockTokens() && observed.effective().fencing() != Fencing.DURABLE) {
-            session.update(schema, RAISE_TOKENS, 0L);
+        boolean newProcess = previous == null || previous.grantingProcess() != next.grantingProcess();
+        if (newProcess && settings.clockTokens() && next.observed().effective().fencing() != Fencing.DURABLE) {
+            PostgresMaintenance.raiseTokens(session, next.schema(), 0);
         }
         if (previous != null) {
-            session.update(schema, DELETE_EXPIRED);
+            PostgresMaintenance.deleteExpiredRows(session, next.schema());
         }
-        return new Snapshot(schema, probe.startedAt(), replication, observed);
+        return next;
     }
 
     void close() {
-        lookout.close();
+        cache.close();
     }
 }

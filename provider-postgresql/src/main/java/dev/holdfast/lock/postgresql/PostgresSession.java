@@ -6,6 +6,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
@@ -18,6 +19,7 @@ final class PostgresSession implements AutoCloseable {
     /**
      * Starts a transaction with settings that end with it, so they work behind a pooler and never leak into a pool.
      * The keepalive settings free the server's locks if the client vanishes in the middle of a request.
+     * Overriding {@code synchronous_commit=off} keeps locks across a crash for every role and pool.
      */
     private static final String BEGIN = """
             BEGIN ISOLATION LEVEL READ COMMITTED;
@@ -28,6 +30,9 @@ final class PostgresSession implements AutoCloseable {
                 set_config('tcp_keepalives_idle', '5', true),
                 set_config('tcp_keepalives_interval', '1', true)) IS NULL;
             """;
+
+    /** How long after its deadline a connection is aborted if the timer has failed to do so. */
+    private static final long TIMER_GRACE = Duration.ofMillis(500).toNanos();
 
     /** Converts the current row of a result. */
     interface RowReader<T> {
@@ -41,18 +46,23 @@ final class PostgresSession implements AutoCloseable {
     /** Keeps a late abort away from a connection that the next borrower is using. */
     private final ReentrantLock lock = new ReentrantLock();
 
-    private TimeSource.@Nullable Timer timer;
+    private volatile TimeSource.@Nullable Timer timer;
+    private volatile long deadline;
     private boolean closed;
     private volatile boolean aborted;
 
-    /** Takes over a connection that was borrowed from the source. */
-    PostgresSession(ConnectionSource source, Connection connection, TimeSource time) throws SQLException {
+    private PostgresSession(ConnectionSource source, Connection connection, TimeSource time) throws SQLException {
         this.source = source;
         this.time = time;
         this.connection = connection;
+        this.executor = connection.unwrap(BaseConnection.class).getQueryExecutor();
+    }
+
+    /** Takes over a connection that was borrowed from the source, and gives it back if that fails. */
+    static PostgresSession of(ConnectionSource source, Connection connection, TimeSource time) throws SQLException {
         try {
-            this.executor = connection.unwrap(BaseConnection.class).getQueryExecutor();
-        } catch (SQLException e) {
+            return new PostgresSession(source, connection, time);
+        } catch (SQLException | RuntimeException | Error e) {
             source.giveBack(connection, false);
             throw e;
         }
@@ -122,7 +132,15 @@ final class PostgresSession implements AutoCloseable {
     /** Aborts the connection at the deadline unless the session is closed by then. Replaces an earlier deadline. */
     void abortAt(long deadline) {
         cancelTimer();
+        this.deadline = deadline;
         timer = time.schedule(() -> time.execute(this::timeOut), deadline);
+    }
+
+    /** Stands in for a timer task that has failed, because a silent server would otherwise block the borrower forever. */
+    void abortIfOverdue() {
+        if (timer != null && time.nanoTime() - deadline > TIMER_GRACE) {
+            time.execute(this::timeOut);
+        }
     }
 
     /**
@@ -154,20 +172,24 @@ final class PostgresSession implements AutoCloseable {
     }
 
     private void cancelTimer() {
-        if (timer != null) {
-            timer.cancel();
+        TimeSource.Timer pending = timer;
+        if (pending != null) {
+            pending.cancel();
         }
     }
 
     @Override
     public void close() {
-        cancelTimer();
         lock.lock();
         try {
             closed = true;
         } finally {
             lock.unlock();
         }
-        source.giveBack(connection, aborted);
+        try {
+            cancelTimer();
+        } finally {
+            source.giveBack(connection, aborted);
+        }
     }
 }

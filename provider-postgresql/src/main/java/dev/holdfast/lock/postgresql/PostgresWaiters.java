@@ -4,9 +4,12 @@ import dev.holdfast.lock.Waiting;
 import dev.holdfast.lock.spi.ReleaseSignals;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -53,6 +56,7 @@ final class PostgresWaiters {
 
         /** Leaves the queue in the background. If that fails, the server drops the entry when it misses its turn. */
         @Override
+        @SuppressWarnings("CollectionUndefinedEquality") // futures are compared by identity
         public void close() {
             byName.remove(name, this);
             CompletableFuture<?> request = joined;
@@ -61,8 +65,8 @@ final class PostgresWaiters {
                         new PostgresLockTable.Operation("leave", name, "", Duration.ZERO, id);
                 CompletableFuture<?> left = request.handle((result, failure) -> leave)
                         .thenCompose(operation -> table.submit(operation, time.nanoTime() + operationTimeout).result);
-                leaving.put(id, left);
-                var unused = left.whenComplete((result, failure) -> leaving.remove(id));
+                mutex.run(() -> leaving.add(left));
+                var unused = left.whenComplete((result, failure) -> mutex.run(() -> leaving.remove(left)));
             }
         }
     }
@@ -71,7 +75,10 @@ final class PostgresWaiters {
     private final AtomicLong numbers = new AtomicLong();
     private final Map<String, Entry> byName = new ConcurrentHashMap<>();
     private final Map<String, Entry> byId = new ConcurrentHashMap<>();
-    private final Map<String, CompletableFuture<?>> leaving = new ConcurrentHashMap<>();
+    /** Guards {@code leaving}, which callers share with the threads that send renewals. */
+    private final Mutex mutex = new Mutex();
+
+    private final Set<CompletableFuture<?>> leaving = new HashSet<>();
     private final AtomicBoolean running = new AtomicBoolean();
     private final ConnectionSource source;
     private final PostgresLockTable table;
@@ -115,23 +122,28 @@ final class PostgresWaiters {
                 && monitor.snapshot().observed().effective().waiting() == Waiting.NOTIFIED
                 && Deadlines.hasPassed(time, pausedUntil)
                 && running.compareAndSet(false, true)) {
-            time.execute(this::listen);
+            try {
+                time.execute(this::listen);
+            } catch (RuntimeException | Error noThread) {
+                // The waiters poll, and each poll tries again.
+                running.set(false);
+            }
         }
         return listener == null ? POLL : POLL_WHILE_LISTENING;
     }
 
     private void listen() {
-        try (PostgresSession session = new PostgresSession(source, source.borrowSpare(), time)) {
+        try (PostgresSession session = PostgresSession.of(source, source.borrowSpare(), time)) {
             try {
                 receive(session);
                 session.execute("UNLISTEN " + channel);
-            } catch (SQLException | RuntimeException e) {
+            } catch (SQLException | RuntimeException | Error e) {
                 session.abort();
                 throw e;
             }
-        } catch (SQLException | RuntimeException e) {
-            PostgresErrors.LOG.log(System.Logger.Level.DEBUG, "Listening for releases failed; waiters poll", e);
+        } catch (SQLException | RuntimeException | Error e) {
             pausedUntil = time.nanoTime() + LINGER;
+            PostgresErrors.LOG.log(System.Logger.Level.DEBUG, "Listening for releases failed; waiters poll", e);
         } finally {
             listener = null;
             running.set(false);
@@ -181,7 +193,7 @@ final class PostgresWaiters {
         byId.values().forEach(Entry::close);
         try {
             time.await(
-                    CompletableFuture.allOf(leaving.values().toArray(CompletableFuture<?>[]::new)),
+                    CompletableFuture.allOf(mutex.get(() -> leaving.toArray(CompletableFuture<?>[]::new))),
                     time.nanoTime() + CLOSE_WAIT);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -12,7 +12,11 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.postgresql.ssl.WrappedFactory;
 
-/** Gives the PostgreSQL driver a client's TLS context. It is public only because the driver instantiates it by name. */
+/**
+ * Gives the PostgreSQL driver a client's TLS context. It is public only because the driver instantiates it by name.
+ *
+ * <p>The driver's own loading of keys would differ from that of the other providers.
+ */
 public final class TlsSocketFactory extends WrappedFactory {
     private static final String KEY = "sslfactoryarg";
     /** The driver passes only text to a factory, so each open client registers its context under a random key. */

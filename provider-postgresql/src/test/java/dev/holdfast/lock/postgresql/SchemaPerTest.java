@@ -9,36 +9,27 @@ import dev.holdfast.lock.testing.Wait;
 import java.sql.SQLException;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import org.junit.jupiter.api.AfterAll;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.TestInstance;
 
-/** Shares one server between the tests of a class, and gives each test an empty schema of its own. */
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+/** Shares one server between all tests of a JVM, and gives each test an empty schema of its own. */
 abstract class SchemaPerTest {
     static final LockRequest LOCK = LockRequest.of("x");
 
-    TestServer server;
+    /** Has defaults that the provider must override. */
+    private static final TestServer SHARED =
+            TestServer.start("default_transaction_isolation=serializable", "synchronous_commit=off");
+
+    private static final AtomicInteger SCHEMAS = new AtomicInteger();
+
+    final TestServer server = SHARED;
     String schema;
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
-    private int schemas;
-
-    /** Starts a server with defaults that the provider must override. */
-    @BeforeAll
-    void startServer() {
-        server = TestServer.start("default_transaction_isolation=serializable", "synchronous_commit=off");
-    }
-
-    @AfterAll
-    void stopServer() {
-        server.close();
-    }
 
     @BeforeEach
     void createSchema() throws SQLException {
-        schema = "s" + ++schemas;
+        schema = "s" + SCHEMAS.incrementAndGet();
         server.run("CREATE SCHEMA " + schema, "ALTER DATABASE postgres SET search_path = " + schema);
     }
 

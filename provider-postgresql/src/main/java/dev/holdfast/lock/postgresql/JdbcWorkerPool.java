@@ -1,0 +1,285 @@
+package dev.holdfast.lock.postgresql;
+
+import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Runs requests on a bounded number of background threads, each with one connection. Callers only wait for a result, so
+ * deadlines and interrupts work although JDBC calls block, and a suspended caller delays nobody. Requests that queue up
+ * for the same command share one round trip and one commit, and urgent ones go first. This class is thread-safe.
+ *
+ * <p>{@code Batcher} does not fit here: it sends a further batch when one is slow, so it cannot keep a connection limit.
+ */
+final class JdbcWorkerPool {
+    /** Each request takes an advisory lock, and the server reserves 64 locks per transaction by default. */
+    private static final int MAX_BATCH = 50;
+
+    /** Database work that returns one result per input, in the same order. */
+    interface Command<I, O> {
+        List<O> run(PostgresSession session, List<I> inputs) throws SQLException;
+    }
+
+    /** Database work that is never batched. */
+    interface Work<O> {
+        O run(PostgresSession session) throws SQLException;
+    }
+
+    /** One input for a command, and its eventual result. */
+    static final class Request<I, O> {
+        final CompletableFuture<O> result = new CompletableFuture<>();
+        private final Command<I, O> command;
+        private final I input;
+        private final long deadline;
+        /** Whether the request goes ahead of those that are not urgent. */
+        private volatile boolean urgent;
+        /** Set after a lock timeout, so that one blocked row does not delay the other requests again. */
+        private volatile boolean runsAlone;
+
+        private Request(Command<I, O> command, I input, boolean urgent, long deadline) {
+            this.urgent = urgent;
+            this.command = command;
+            this.input = input;
+            this.deadline = deadline;
+        }
+    }
+
+    private final ConnectionSource source;
+    private final PostgresSettings settings;
+    private final TimeSource time;
+    private final Set<PostgresSession> active = ConcurrentHashMap.newKeySet();
+
+    // Guards the fields below.
+    private final Mutex mutex = new Mutex();
+    private final Set<Request<?, ?>> urgentQueue = new LinkedHashSet<>();
+    private final Set<Request<?, ?>> normalQueue = new LinkedHashSet<>();
+    private int workers;
+    private boolean closed;
+
+    JdbcWorkerPool(ConnectionSource source, PostgresSettings settings, TimeSource time) {
+        this.source = source;
+        this.settings = settings;
+        this.time = time;
+    }
+
+    /** Runs the work and waits for its result. */
+    <O> O call(Work<O> work, long deadline) throws BackendException, InterruptedException {
+        Command<Work<O>, O> command = (session, inputs) -> List.of(work.run(session));
+        return await(submitAll(command, List.of(work), false, deadline).get(0));
+    }
+
+    /** Queues requests without blocking, and together, so that they use no more connections than their batches need. */
+    <I, O> List<Request<I, O>> submitAll(Command<I, O> command, List<I> inputs, boolean urgent, long deadline) {
+        List<Request<I, O>> requests = inputs.stream()
+                .map(input -> new Request<>(command, input, urgent, deadline))
+                .toList();
+        enqueue(requests);
+        return requests;
+    }
+
+    /** Waits for a result until the request's deadline. A request that has not been sent by then never is. */
+    <O> O await(Request<?, O> request) throws BackendException, InterruptedException {
+        try {
+            if (!time.await(request.result, request.deadline)) {
+                active.forEach(PostgresSession::abortIfOverdue);
+                throw withdraw(request) ? timedOutUnsent(request) : PostgresErrors.noResponse(source.server());
+            }
+            return request.result.join();
+        } catch (InterruptedException e) {
+            if (withdraw(request)) {
+                request.result.cancel(false);
+            }
+            throw e;
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof BackendException failure) {
+                throw failure;
+            }
+            throw e;
+        }
+    }
+
+    private BackendException timedOutUnsent(Request<?, ?> request) {
+        String reason = request.runsAlone
+                ? "another transaction blocks the lock table or one of its rows; see pg_locks"
+                : source.isExhausted()
+                        ? "the pool supplied no connection in time; enlarge it, or give the locks their own"
+                        : "no connection was ready in time";
+        BackendException failure = PostgresErrors.notSent(source.server(), reason);
+        request.result.completeExceptionally(failure);
+        return failure;
+    }
+
+    private boolean withdraw(Request<?, ?> request) {
+        return mutex.get(() -> queueOf(request).remove(request));
+    }
+
+    private Set<Request<?, ?>> queueOf(Request<?, ?> request) {
+        return request.urgent ? urgentQueue : normalQueue;
+    }
+
+    private void enqueue(List<? extends Request<?, ?>> requests) {
+        boolean accepted = mutex.get(() -> {
+            if (!closed) {
+                requests.forEach(request -> queueOf(request).add(request));
+            }
+            return !closed;
+        });
+        if (!accepted) {
+            fail(requests, PostgresErrors.notSent(source.server(), "the client is closed"));
+            return;
+        }
+        for (int served = 0; served < requests.size() && addWorker(); served += MAX_BATCH) {
+            try {
+                time.execute(this::work);
+            } catch (RuntimeException | Error noThread) {
+                stopWorker(noThread);
+            }
+        }
+    }
+
+    // The three methods that count workers allocate nothing before the count is right, because the heap may be full.
+
+    private boolean addWorker() {
+        mutex.lock();
+        try {
+            boolean allowed = workers < settings.connections();
+            workers += allowed ? 1 : 0;
+            return allowed;
+        } finally {
+            mutex.unlock();
+        }
+    }
+
+    /** Returns whether requests are queued, and otherwise ends the worker. */
+    private boolean hasWork() {
+        mutex.lock();
+        try {
+            boolean idle = urgentQueue.isEmpty() && normalQueue.isEmpty();
+            workers -= idle ? 1 : 0;
+            return !idle;
+        } finally {
+            mutex.unlock();
+        }
+    }
+
+    /** Ends a worker that cannot continue, and fails the queued requests if no other worker can serve them. */
+    private void stopWorker(Throwable cause) {
+        List<Request<?, ?>> stranded;
+        mutex.lock();
+        try {
+            stranded = --workers == 0 ? takeAll() : List.of();
+        } finally {
+            mutex.unlock();
+        }
+        fail(stranded, PostgresErrors.translate(source.server(), cause, false));
+    }
+
+    private void work() {
+        try {
+            while (hasWork()) {
+                // The connection is idle before the callers continue, so their next requests need not open another one.
+                runNextBatch().run();
+            }
+        } catch (SQLException | RuntimeException | Error e) {
+            stopWorker(e);
+        }
+    }
+
+    /** Returns the action that reports the outcome. Throws if no connection is available. */
+    private Runnable runNextBatch() throws SQLException {
+        // Requests stay queued while this worker connects, so that a worker with a connection can take them.
+        PostgresSession session = PostgresSession.of(source, source.borrow(), time);
+        try {
+            active.add(session);
+            return run(session, mutex.get(this::takeBatch));
+        } finally {
+            active.remove(session);
+            session.close();
+        }
+    }
+
+    private List<Request<?, ?>> takeAll() {
+        List<Request<?, ?>> all = new ArrayList<>(urgentQueue);
+        all.addAll(normalQueue);
+        urgentQueue.clear();
+        normalQueue.clear();
+        return all;
+    }
+
+    @SuppressWarnings("unchecked") // Requests with the same command have the same type arguments.
+    private <I, O> List<Request<I, O>> takeBatch() {
+        Set<Request<?, ?>> queue = urgentQueue.isEmpty() ? normalQueue : urgentQueue;
+        List<Request<I, O>> batch = new ArrayList<>();
+        for (Request<?, ?> next : queue) {
+            if (!batch.isEmpty() && (batch.size() == MAX_BATCH || !mayShareBatch(batch.get(0), next))) {
+                break;
+            }
+            batch.add((Request<I, O>) next);
+        }
+        batch.forEach(queue::remove);
+        return batch;
+    }
+
+    private static boolean mayShareBatch(Request<?, ?> first, Request<?, ?> next) {
+        return next.command == first.command && !next.runsAlone && !first.runsAlone;
+    }
+
+    /** Runs a batch, and returns the action that reports its outcome. */
+    private <I, O> Runnable run(PostgresSession session, List<Request<I, O>> batch) {
+        if (batch.isEmpty()) {
+            return () -> {};
+        }
+        try {
+            // A caller's short wait is no reason to give up a healthy connection.
+            long timeout = time.nanoTime() + settings.operationTimeout();
+            session.abortAt(
+                    batch.stream().mapToLong(request -> request.deadline).reduce(timeout, Deadlines::later));
+            List<I> inputs = batch.stream().map(request -> request.input).toList();
+            Iterator<O> results = batch.get(0).command.run(session, inputs).iterator();
+            return () -> batch.forEach(request -> request.result.complete(results.next()));
+        } catch (SQLException | RuntimeException | Error e) {
+            if (!(e instanceof SQLException)) {
+                // The driver may have stopped between a request and its response.
+                session.abort();
+            } else if (PostgresErrors.isLockConflict(e)) {
+                return () -> batch.forEach(this::retryAlone);
+            }
+            return () -> fail(batch, PostgresErrors.translate(source.server(), e, true));
+        }
+    }
+
+    private void retryAlone(Request<?, ?> request) {
+        // A request that was blocked although it ran alone must not keep the workers from all other requests.
+        if (request.runsAlone) {
+            request.urgent = false;
+        }
+        request.runsAlone = true;
+        if (Deadlines.hasPassed(time, request.deadline)) {
+            var unused = timedOutUnsent(request);
+        } else {
+            enqueue(List.of(request));
+        }
+    }
+
+    private static void fail(List<? extends Request<?, ?>> requests, BackendException failure) {
+        requests.forEach(request -> request.result.completeExceptionally(failure));
+    }
+
+    /** Fails the queued requests, aborts those in flight and closes the connection source. */
+    void close() {
+        mutex.run(() -> closed = true);
+        fail(mutex.get(this::takeAll), PostgresErrors.notSent(source.server(), "the client is closed"));
+        active.forEach(session -> time.execute(session::abort));
+        source.close();
+    }
+}

@@ -1,0 +1,64 @@
+package dev.holdfast.lock.postgresql;
+
+import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.testing.Wait;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** A real clock that can suspend a thread in its waits, drop timers, and refuse tasks as if the heap were full. */
+final class TroubledTime implements TimeSource {
+    /** The threads that are inside {@link #await}. */
+    final Set<Thread> waiting = ConcurrentHashMap.newKeySet();
+    /** The threads that do not return from {@link #await} until {@link #recover()}. */
+    final Set<Thread> suspended = ConcurrentHashMap.newKeySet();
+    /** How many more tasks and timers are accepted. A negative value shows that one was refused. */
+    final AtomicInteger accepted = new AtomicInteger(Integer.MAX_VALUE);
+
+    volatile boolean dropsTimers;
+    volatile Runnable lastTimerTask = () -> {};
+    private final CompletableFuture<Void> resumed = new CompletableFuture<>();
+
+    void recover() {
+        accepted.set(Integer.MAX_VALUE);
+        resumed.complete(null);
+    }
+
+    private void acceptOrRefuse() {
+        if (accepted.decrementAndGet() < 0) {
+            throw new InternalError("refused by the test");
+        }
+    }
+
+    @Override
+    public long nanoTime() {
+        return Wait.TIME.nanoTime();
+    }
+
+    @Override
+    public Timer schedule(Runnable task, long atNanos) {
+        acceptOrRefuse();
+        lastTimerTask = task;
+        return dropsTimers ? () -> {} : Wait.TIME.schedule(task, atNanos);
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        acceptOrRefuse();
+        Wait.TIME.execute(task);
+    }
+
+    @Override
+    public boolean await(CompletableFuture<?> signal, long deadlineNanos) throws InterruptedException {
+        waiting.add(Thread.currentThread());
+        try {
+            if (suspended.contains(Thread.currentThread())) {
+                resumed.join();
+            }
+            return Wait.TIME.await(signal, deadlineNanos);
+        } finally {
+            waiting.remove(Thread.currentThread());
+        }
+    }
+}
