@@ -79,7 +79,7 @@ abstract class BatchContract {
         link.mend();
         backend.close();
         link.close();
-        server.run(MySqlCounter.CREATE_TABLE, MySqlCounter.INSERT_ROWS, "UPDATE holdfast_token SET token=100");
+        server.resetCounters(100);
     }
 
     /** Starts a call, and returns when it waits inside the client. */

@@ -3,7 +3,9 @@ package dev.holdfast.lock.mysql;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
@@ -36,6 +38,11 @@ final class Clients {
 
     static LockRequest request(String name) {
         return LockRequest.of(name).lease(LEASE);
+    }
+
+    /** Returns a time limit for a call that started at {@code from}: this one in the full profile, else ten times it. */
+    static Duration limit(long from, Duration tight) {
+        return Wait.limit(from, tight.multipliedBy(Profile.current().rounds(10, 1)));
     }
 
     /** Runs the body on a new thread, and returns its exception, or an AssertionError if it succeeds. */

@@ -45,6 +45,7 @@ class MariaDbIT {
     }
 
     @Nested
+    @Tag("full")
     class BatchesWithMariaDbDriver extends BatchContract {
         BatchesWithMariaDbDriver() throws Exception {
             super(

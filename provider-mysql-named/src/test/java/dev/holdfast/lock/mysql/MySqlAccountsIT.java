@@ -20,18 +20,12 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Tests logins, privileges and connection limits. */
 class MySqlAccountsIT {
-    private static final TestServer SERVER = TestServer.with();
-
-    @AfterAll
-    static void close() {
-        SERVER.close();
-    }
+    private static final TestServer SERVER = TestServer.shared();
 
     @AfterEach
     void restoreDefaults() throws Exception {
@@ -69,7 +63,7 @@ class MySqlAccountsIT {
                         .isInstanceOf(LockUnavailableException.class)
                         .hasMessageContaining("max_connections");
                 assertThat(Wait.since(from))
-                        .isBetween(Duration.ofSeconds(1), Wait.limit(from, Duration.ofMillis(1250)));
+                        .isBetween(Duration.ofSeconds(1), Clients.limit(from, Duration.ofMillis(1250)));
                 assertThat(held.isHeld()).isTrue();
                 assertThat(shared.isHeld()).isTrue();
                 statement.execute("SET GLOBAL max_connections=151");

@@ -61,7 +61,7 @@ class MySqlDataSourceIT {
                 assertThatThrownBy(() -> a.acquire(request("three").waitUpTo(Duration.ofMillis(900))))
                         .isInstanceOf(LockUnavailableException.class)
                         .hasMessageContaining("pool");
-                assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(2500)));
+                assertThat(Wait.since(from)).isLessThan(Clients.limit(from, Duration.ofMillis(2500)));
                 others.close();
             }
             assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
@@ -106,7 +106,7 @@ class MySqlDataSourceIT {
                         .isInstanceOf(LockUnavailableException.class)
                         .hasMessageContaining("pool");
                 assertThat(Wait.since(from))
-                        .isBetween(Duration.ofMillis(700), Wait.limit(from, Duration.ofMillis(950)));
+                        .isBetween(Duration.ofMillis(700), Clients.limit(from, Duration.ofMillis(950)));
             }
             assertThat(waits).noneMatch(CompletableFuture::isDone);
             // A free lock needs no further session.

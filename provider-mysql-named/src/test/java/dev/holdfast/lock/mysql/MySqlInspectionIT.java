@@ -153,7 +153,7 @@ class MySqlInspectionIT {
                             }
                         })
                         .isInstanceOf(BackendException.class);
-                assertThat(Wait.since(from)).as("rule P1").isLessThan(Wait.limit(from, Duration.ofMillis(500)));
+                assertThat(Wait.since(from)).as("rule P1").isLessThan(Clients.limit(from, Duration.ofMillis(500)));
             } finally {
                 backend.close();
             }

@@ -13,6 +13,7 @@ import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.testcontainers.images.builder.Transferable;
 
@@ -24,6 +25,8 @@ class MySqlRestartIT {
             server.run("SET PERSIST_ONLY innodb_flush_log_at_trx_commit=0");
             try (LockClient client =
                     LockClient.open(new MySqlLockProvider(), server.options().build(), Require.correctness())) {
+                // A short lease shortens the time for which the session stays idle.
+                client.acquire(request("short")).close();
                 // Once the idle session is closed, no failed connection reveals the restart.
                 Wait.until("the idle session is closed", () -> server.sessions() == 0);
                 server.node().kill();
@@ -37,6 +40,7 @@ class MySqlRestartIT {
 
     /** Aurora readers set only this variable. */
     @Test
+    @Tag("full")
     void innodbReadOnlyServerIsRefused() throws Exception {
         try (TestServer server = TestServer.with();
                 LockClient openedBefore = open(server.options().option("fencing", "none"))) {

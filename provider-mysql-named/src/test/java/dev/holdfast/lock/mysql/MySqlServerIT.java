@@ -19,13 +19,14 @@ import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import java.sql.Connection;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,12 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the guarantees under server-wide settings, crashes and demotion. */
 class MySqlServerIT {
-    private static final TestServer SERVER = TestServer.with();
-
-    @AfterAll
-    static void close() {
-        SERVER.close();
-    }
+    private static final TestServer SERVER = TestServer.shared();
 
     @AfterEach
     void restoreDefaults() throws Exception {
@@ -46,6 +42,7 @@ class MySqlServerIT {
                 "SET GLOBAL super_read_only=OFF",
                 "SET GLOBAL read_only=OFF",
                 "SET GLOBAL innodb_flush_log_at_trx_commit=1");
+        SERVER.resetCounters(100);
     }
 
     private static LockClient open(Require... requires) {
@@ -184,7 +181,14 @@ class MySqlServerIT {
             Wait.until("the lease ends long before its next renewal", () -> !earlier.isHeld());
             CompletableFuture<Lease> second =
                     Background.start(() -> a.acquire(request("second").waitForever()));
-            Wait.pass(Duration.ofMillis(500));
+            String connections = "SELECT TOTAL_CONNECTIONS FROM performance_schema.users WHERE USER='root'";
+            try (Connection admin = SERVER.admin();
+                    Statement statement = admin.createStatement()) {
+                long before = MySqlSession.firstLong(statement.executeQuery(connections));
+                Wait.until(
+                        "the client has retried on new connections",
+                        () -> MySqlSession.firstLong(statement.executeQuery(connections)) >= before + 4);
+            }
             assertThat(List.of(first, second)).noneMatch(CompletableFuture::isDone);
             SERVER.run("SET GLOBAL read_only=OFF");
             assertThat(first.get(20, TimeUnit.SECONDS).isHeld()).isTrue();
@@ -197,14 +201,14 @@ class MySqlServerIT {
     @ValueSource(strings = {"counter", "none"})
     void clientFollowsTheAddressToANewPrimary(String fencing) throws Exception {
         AtomicBoolean moved = new AtomicBoolean();
-        try (TestServer next = TestServer.with();
-                Link link = Link.to(() -> (moved.get() ? next : SERVER).address());
+        TestServer next = TestServer.second();
+        try (Link link = Link.to(() -> (moved.get() ? next : SERVER).address());
                 LockClient a = LockClient.open(
                         new MySqlLockProvider(),
                         TestServer.options(link.address())
                                 .option("fencing", fencing)
                                 .build())) {
-            next.run(MySqlCounter.CREATE_TABLE, MySqlCounter.INSERT_ROWS, "UPDATE holdfast_token SET token=1000000");
+            next.resetCounters(1_000_000);
             Lease before = a.acquire(request("held-before"));
             CompletableFuture<LeaseLoss> losses = new CompletableFuture<>();
             before.onLost(losses::complete);

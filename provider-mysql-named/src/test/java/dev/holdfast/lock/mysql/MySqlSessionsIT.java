@@ -122,7 +122,7 @@ class MySqlSessionsIT {
                 assertThat(held.isHeld()).isFalse();
                 assertThat(next.token()).isGreaterThan(held.token());
             }
-            assertThat(Wait.since(from)).isBetween(LEASE.dividedBy(2), Wait.limit(from, LEASE.plusMillis(900)));
+            assertThat(Wait.since(from)).isBetween(LEASE.dividedBy(2), Clients.limit(from, LEASE.plusMillis(900)));
         } finally {
             link.close();
         }

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -40,6 +41,7 @@ class MySqlTopologyIT {
 
     /** One test, because each step needs the replication state that the previous step left. */
     @Test
+    @Tag("full")
     void replicationIsDetectedOnTheSourceAndOnTheReplica() throws Exception {
         try (TestServer source = TestServer.with("--log-bin=binlog", "--server-id=1");
                 TestServer replica = TestServer.with("--server-id=2")) {
@@ -105,9 +107,9 @@ class MySqlTopologyIT {
     @Test
     void sessionOnAnotherServerEndsOldLeasesAndLowersGuarantees() throws Exception {
         AtomicBoolean moved = new AtomicBoolean();
-        try (TestServer first = TestServer.with();
-                TestServer second = TestServer.with();
-                Link link = Link.to(() -> (moved.get() ? second : first).address());
+        TestServer first = TestServer.shared();
+        TestServer second = TestServer.second();
+        try (Link link = Link.to(() -> (moved.get() ? second : first).address());
                 LockClient client = open(TestServer.options(link.address()).option("sessions", "32"))) {
             Lease onFirst = client.acquire(LockRequest.of("first"));
             moved.set(true);
@@ -125,6 +127,8 @@ class MySqlTopologyIT {
                 more.add(client.acquire(LockRequest.of("more-" + more.size())));
                 return client.guarantees().exclusion().isEmpty();
             });
+        } finally {
+            first.resetCounters(100);
         }
     }
 

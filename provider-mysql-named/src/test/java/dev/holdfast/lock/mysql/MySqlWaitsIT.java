@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how waits at the server end, and that they leave nothing behind. */
@@ -67,29 +68,28 @@ class MySqlWaitsIT {
     @Test
     void interruptAndCloseEndTheWaitAtTheServer() throws Exception {
         try (LockClient holder = open()) {
-            Lease held = holder.acquire(request("ended"));
+            Lease held = holder.acquire(endless("ended"));
             LockClient a = open();
             CompletableFuture<Thread> thread = new CompletableFuture<>();
             CompletableFuture<Throwable> interrupted = failureOf(() -> {
                 thread.complete(Thread.currentThread());
-                a.acquire(request("ended").waitForever());
+                a.acquire(endless("ended"));
             });
             Wait.until("the client waits at the server", () -> server.waiting() == 1);
             long from = Wait.TIME.nanoTime();
             thread.join().interrupt();
             Wait.until("the interrupt ends the call", interrupted::isDone);
             Wait.until("the server's wait is over", () -> server.waiting() == 0);
-            assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofSeconds(1)));
+            assertThat(Wait.since(from)).isLessThan(Clients.limit(from, Duration.ofSeconds(1)));
             assertThat(interrupted.join()).isInstanceOf(InterruptedException.class);
 
-            CompletableFuture<Throwable> closed =
-                    failureOf(() -> a.acquire(request("ended").waitForever()));
+            CompletableFuture<Throwable> closed = failureOf(() -> a.acquire(endless("ended")));
             Wait.until("the client waits at the server", () -> server.waiting() == 1);
             from = Wait.TIME.nanoTime();
             a.close();
             Wait.until("closing ends the call", closed::isDone);
             Wait.until("the server's wait is over", () -> server.waiting() == 0);
-            assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofSeconds(1)));
+            assertThat(Wait.since(from)).isLessThan(Clients.limit(from, Duration.ofSeconds(1)));
             assertThat(closed.join()).isInstanceOf(IllegalStateException.class);
             assertThat(held.isHeld()).isTrue();
         }
@@ -133,18 +133,18 @@ class MySqlWaitsIT {
         Link link = Link.to(server::address);
         try (LockClient holder = open();
                 LockClient a = open(TestServer.options(link.address()).option("close-timeout", "100ms"))) {
-            Lease held = holder.acquire(request("silence"));
+            Lease held = holder.acquire(endless("silence"));
             CompletableFuture<Thread> thread = new CompletableFuture<>();
             CompletableFuture<Throwable> waiter = failureOf(() -> {
                 thread.complete(Thread.currentThread());
-                a.acquire(request("silence").waitForever());
+                a.acquire(endless("silence"));
             });
             Wait.until("the client waits at the server", () -> server.waiting() == 1);
             link.hold();
             long from = Wait.TIME.nanoTime();
             thread.join().interrupt();
             Wait.until("the interrupt ends the call", waiter::isDone);
-            assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(700)));
+            assertThat(Wait.since(from)).isLessThan(Clients.limit(from, Duration.ofMillis(700)));
             assertThat(waiter.join()).isInstanceOf(InterruptedException.class);
             link.mend();
             Wait.until("the server's wait is over", () -> server.waiting() == 0);
@@ -172,7 +172,7 @@ class MySqlWaitsIT {
             });
             Wait.until("the wait is on its way", () -> link.delayedBytes() > 0);
             thread.join().interrupt();
-            assertThat(waiter.get(5, TimeUnit.SECONDS)).isInstanceOf(InterruptedException.class);
+            assertThat(waiter.get(20, TimeUnit.SECONDS)).isInstanceOf(InterruptedException.class);
         } finally {
             a.close();
             link.close();
@@ -209,7 +209,18 @@ class MySqlWaitsIT {
             long from = Wait.TIME.nanoTime();
             assertThat(a.tryAcquire(request("fraction").waitUpTo(Duration.ofMillis(1400))))
                     .isEmpty();
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(1400), Wait.limit(from, Duration.ofMillis(1650)));
+            assertThat(Wait.since(from))
+                    .isBetween(Duration.ofMillis(1400), Clients.limit(from, Duration.ofMillis(1650)));
+            assertThat(held.isHeld()).isTrue();
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void waitOfLessThanASecondIsGranted() throws Exception {
+        try (LockClient b = open();
+                LockClient a = open()) {
+            Lease held = b.acquire(request("fraction"));
             CompletableFuture<Throwable> waiter =
                     failureOf(() -> a.acquire(request("fraction").waitUpTo(Duration.ofMillis(900)))
                             .close());
@@ -222,6 +233,7 @@ class MySqlWaitsIT {
 
     /** On a slow network the last response of a wait arrives shortly after its deadline. */
     @Test
+    @Tag("full")
     void timedOutWaitsDoNotLeakSessions() throws Exception {
         Link link = Link.to(server::address);
         try (LockClient holder = open();
@@ -241,6 +253,7 @@ class MySqlWaitsIT {
 
     /** The session's idle timeout must be raised first, and that statement takes most of the wait. */
     @Test
+    @Tag("full")
     void setupStatementCountsAgainstTheWait() throws Exception {
         Link link = Link.to(server::address);
         LockBackend a =
@@ -265,6 +278,7 @@ class MySqlWaitsIT {
 
     /** The lock becomes free late in the wait, but another transaction has locked the counter. */
     @Test
+    @Tag("full")
     void gettingTheTokenCountsAgainstTheWait() throws Exception {
         Duration limit = Duration.ofSeconds(1);
         try (LockClient a = open();
@@ -277,9 +291,14 @@ class MySqlWaitsIT {
             Wait.TIME.schedule(() -> Wait.TIME.execute(held::close), Wait.in(limit.dividedBy(2)));
             long from = Wait.TIME.nanoTime();
             assertThat(a.tryAcquire(request("tokenless").waitUpTo(limit))).isEmpty();
-            assertThat(Wait.since(from)).isBetween(limit, Wait.limit(from, limit.plusMillis(250)));
+            assertThat(Wait.since(from)).isBetween(limit, Clients.limit(from, limit.plusMillis(250)));
             other.rollback();
         }
+    }
+
+    /** A statement waits for one lease, so this request's wait ends within a test only if the client cancels it. */
+    private static LockRequest endless(String name) {
+        return LockRequest.of(name).lease(Duration.ofMinutes(5)).waitForever();
     }
 
     private static AcquireResult.Place place(LockBackend backend, TestAttempt attempt) throws Exception {

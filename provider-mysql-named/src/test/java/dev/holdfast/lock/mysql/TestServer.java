@@ -26,6 +26,7 @@ final class TestServer implements AutoCloseable {
     static final String PASSWORD = "s3cret-of-root";
 
     private static @Nullable TestServer shared;
+    private static @Nullable TestServer second;
 
     private final Node node;
 
@@ -73,6 +74,21 @@ final class TestServer implements AutoCloseable {
             shared = server;
         }
         return server;
+    }
+
+    /** Returns another shared server, for tests in which an address moves. */
+    static TestServer second() {
+        TestServer server = second;
+        if (server == null) {
+            server = with();
+            second = server;
+        }
+        return server;
+    }
+
+    /** Starts the counters again at this value, as if they had never followed the clock. */
+    void resetCounters(long value) throws SQLException {
+        run(MySqlCounter.CREATE_TABLE, MySqlCounter.INSERT_ROWS, "UPDATE holdfast_token SET token=" + value);
     }
 
     /** A ready server sends its handshake first. One that is starting, or full, sends an error. */

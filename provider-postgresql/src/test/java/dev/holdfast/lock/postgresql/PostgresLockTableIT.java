@@ -172,10 +172,14 @@ class PostgresLockTableIT extends SchemaPerTest {
 
     @Test
     void expiredRowsAreDeletedByAnyClient() throws Exception {
-        LockBackend backend = backend();
+        TroubledTime time = new TroubledTime();
+        LockBackend backend = new PostgresLockProvider().open(server.options().build(), time);
+        closeLater(backend::close);
+        Runnable periodicProbe = time.lastTimerTask;
         grant(backend, TestAttempt.of("kept"));
         server.run(
                 "INSERT INTO holdfast_locks VALUES ('other', 'dead', 'owner', 1, now() - interval '1 min', '{c:1}', 0)");
+        periodicProbe.run();
         Wait.until(
                 "the row is deleted",
                 () -> server.query("SELECT namespace FROM holdfast_locks").equals(List.of("holdfast")));

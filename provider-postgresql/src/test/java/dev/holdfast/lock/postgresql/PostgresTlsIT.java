@@ -10,9 +10,11 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class PostgresTlsIT {
     private static LockOptions.Builder tls(TestServer server, String host, CertificateAuthority trusted) {
         return TestServer.options(InetSocketAddress.createUnresolved(

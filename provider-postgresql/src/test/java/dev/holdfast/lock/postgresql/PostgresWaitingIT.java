@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -65,6 +66,7 @@ class PostgresWaitingIT extends SchemaPerTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"true", "false"})
+    @Tag("full")
     void distantWaiterIsOvertakenAtMostThreeTimes(String listen) throws Exception {
         LockClient near = client();
         Link link = closeLater(Link.to(server.node()::address));
