@@ -7,7 +7,13 @@ import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Rejects a {@link JdbcTokenGuard} write that no one would commit, and that closing its connection would roll back. */
+/**
+ * Rejects a {@link JdbcTokenGuard} write that no one would commit, and that closing its connection would roll back.
+ *
+ * <p>The guard uses Spring JDBC to join the caller's transaction, because it would otherwise commit a token without its
+ * write. It never commits the connection itself, which could commit half of a transaction that another framework
+ * manages.
+ */
 final class CommitCheck {
     private CommitCheck() {}
 
