@@ -61,6 +61,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     /** A lease with ShedLock's limits. A timer applies them, because an extension replaces the limits of the request. */
     private final class TimedLock extends AbstractSimpleLock {
         private final Lease lease;
+        private final long startedAt = System.nanoTime();
+        private final long maxHoldNanos;
         private final long releaseNotBefore;
         private final AtomicBoolean ended = new AtomicBoolean();
         private final Future<?> expiry;
@@ -68,26 +70,25 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         TimedLock(Lease lease, LockConfiguration configuration, Duration minimum) {
             super(configuration);
             this.lease = lease;
-            this.releaseNotBefore = System.nanoTime() + TimeUnit.NANOSECONDS.convert(minimum);
+            this.maxHoldNanos = TimeUnit.NANOSECONDS.convert(configuration.getLockAtMostFor());
+            this.releaseNotBefore = startedAt + TimeUnit.NANOSECONDS.convert(minimum);
             this.expiry = timer.schedule(
                     () -> {
                         if (ended.compareAndSet(false, true)) {
                             releaseUnderRunningTask();
                         }
                     },
-                    TimeUnit.NANOSECONDS.convert(configuration.getLockAtMostFor()),
+                    maxHoldNanos,
                     TimeUnit.NANOSECONDS);
         }
 
+        /** Releases first, because a slow log handler must not extend {@code lockAtMostFor}. */
         private void releaseUnderRunningTask() {
-            try {
-                LOG.log(
-                        System.Logger.Level.WARNING,
-                        "The task of " + lease + " did not unlock within lockAtMostFor; releasing its lock now, so"
-                                + " another instance may start the task. Raise lockAtMostFor");
-            } finally {
-                lease.close();
-            }
+            lease.close();
+            LOG.log(
+                    System.Logger.Level.WARNING,
+                    "The task of " + lease + " did not unlock within lockAtMostFor, so another instance may now start"
+                            + " it too. Raise lockAtMostFor");
         }
 
         /** Stops the expiry timer, and returns false if it has fired. */
@@ -108,7 +109,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration extended) {
-            if (end() && lease.isHeld()) {
+            if (end() && System.nanoTime() - startedAt < maxHoldNanos && lease.isHeld()) {
                 return Optional.of(new TimedLock(lease, extended, extended.getLockAtLeastFor()));
             }
             lease.close();

@@ -5,11 +5,17 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 
 /** Runs ShedLock's own base and extension suites against the adapter. */
 abstract class ShedLockContract extends AbstractExtensibleLockProviderIntegrationTest {
@@ -27,6 +33,27 @@ abstract class ShedLockContract extends AbstractExtensibleLockProviderIntegratio
     @AfterEach
     void close() {
         client.close();
+    }
+
+    /** Replaces ShedLock's test, which allows the release only 50 ms. */
+    @Test
+    @Override
+    public void shouldTimeout() throws InterruptedException {
+        Logger logger = Logger.getLogger(HoldfastLockProvider.class.getName());
+        CompletableFuture<String> warning = new CompletableFuture<>();
+        logger.setFilter(entry -> entry.getMessage().contains("overrun") && !warning.complete(entry.getMessage()));
+        try {
+            assertThat(provider.lock(
+                            new LockConfiguration(Instant.now(), "overrun", Duration.ofMillis(50), Duration.ZERO)))
+                    .isPresent();
+            assertThat(warning)
+                    .succeedsWithin(Duration.ofSeconds(20))
+                    .asString()
+                    .contains("lockAtMostFor");
+            assertUnlocked("overrun");
+        } finally {
+            logger.setFilter(null);
+        }
     }
 
     @Override
