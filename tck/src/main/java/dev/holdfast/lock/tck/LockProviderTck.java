@@ -159,8 +159,10 @@ public abstract class LockProviderTck {
     @Timeout(600)
     final class GrayFailure implements GrayFailureChecks, UnevenNetworkChecks {}
 
+    /** These checks may queue to start their JVMs. */
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
+    @Timeout(600)
     final class CrossProcess implements CrossProcessChecks, WallClockChecks {}
 
     /** These checks stop after their configured duration. */
