@@ -3,7 +3,7 @@ package dev.holdfast.lock.redis;
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisEndpoint;
-import dev.holdfast.lock.redis.client.jedis.ConnectionPool;
+import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.redis.client.jedis.JedisConnector;
 import dev.holdfast.lock.redis.client.topology.RoutedConnector;
 import dev.holdfast.lock.spi.TimeSource;
@@ -31,6 +31,6 @@ final class OwnConnections {
     }
 
     private static NodeConnector node(RedisEndpoint endpoint, TimeSource time, long operationTimeout) {
-        return new JedisConnector(new ConnectionPool(endpoint, time), time, operationTimeout);
+        return new JedisConnector(new OwnConnectionPool(endpoint, time), time, operationTimeout);
     }
 }

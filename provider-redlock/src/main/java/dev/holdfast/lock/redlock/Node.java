@@ -104,10 +104,10 @@ final class Node implements PipelinedConnection.Listener {
     }
 
     /** Requests this node's vote. A node that the restart guard excludes is reported as a failure. */
-    PipelinedRequest requestVote(Attempt attempt, byte[][] arguments, ResponseHandler callback) {
+    PipelinedRequest requestVote(QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         PipelinedRequest request = PipelinedRequest.script(
                 RedlockScripts.ACQUIRE,
-                () -> Attempt.withMinUptime(arguments, guard.minUptimeSeconds()),
+                () -> QuorumAttempt.withMinUptime(arguments, guard.minUptimeSeconds()),
                 (response, failure) -> {
                     if (response instanceof Long code && code < 0) {
                         callback.completed(null, guard.notVoting(code));
@@ -124,7 +124,7 @@ final class Node implements PipelinedConnection.Listener {
     }
 
     /** Releases a vote, with retries in the background. The callback receives the result of the first try. */
-    void release(Attempt attempt, byte[][] arguments, ResponseHandler callback) {
+    void release(QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         releases.release(attempt, arguments, callback);
     }
 

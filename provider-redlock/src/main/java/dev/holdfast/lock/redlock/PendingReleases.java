@@ -22,7 +22,7 @@ final class PendingReleases {
     private final PipelinedConnection connection;
     private final TimeSource time;
     /** Maps each unreleased vote to the instant at which it has expired by itself. */
-    private final Map<Attempt, Long> pending = new ConcurrentHashMap<>();
+    private final Map<QuorumAttempt, Long> pending = new ConcurrentHashMap<>();
 
     private final AtomicBoolean retryScheduled = new AtomicBoolean();
     private volatile boolean closed;
@@ -39,7 +39,7 @@ final class PendingReleases {
      * @param arguments the arguments of the first try; retries always notify the waiters
      * @param callback receives the result of the first try
      */
-    void release(Attempt attempt, byte[][] arguments, ResponseHandler callback) {
+    void release(QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         PipelinedRequest vote = attempt.voteRequest(node);
         if (vote != null) {
             // A vote request that is sent or resent from now on would arrive after the release.
@@ -65,7 +65,7 @@ final class PendingReleases {
         pending.clear();
     }
 
-    private PipelinedRequest request(Attempt attempt, byte[][] arguments, ResponseHandler callback) {
+    private PipelinedRequest request(QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         return PipelinedRequest.script(RedlockScripts.RELEASE, () -> arguments, (response, failure) -> {
             if (response != null && !attempt.mayVoteLate(node)) {
                 pending.remove(attempt);

@@ -67,7 +67,7 @@ final class QuorumAcquirer {
      *
      * @throws BackendException if no quorum has responded
      */
-    Outcome acquire(Attempt attempt, long deadline) throws BackendException, InterruptedException {
+    Outcome acquire(QuorumAttempt attempt, long deadline) throws BackendException, InterruptedException {
         long start = time.nanoTime();
         QuorumRequest votes = nodes.newRequest();
         boolean granted = false;
@@ -81,7 +81,7 @@ final class QuorumAcquirer {
             if (tally.isAccepted()) {
                 requireCurrentGuarantees(deadline);
                 granted = true;
-                attempt.setQueueEntry(Attempt.QueueEntry.HOLDER);
+                attempt.setQueueEntry(QuorumAttempt.QueueEntry.HOLDER);
                 return new Granted(start);
             }
             // While another owner holds the lock, notifying the waiters would only make them retry in vain.

@@ -21,7 +21,7 @@ final class QuorumReleaser {
     }
 
     /** Releases a held lock. Every node publishes the release, because the last one may be the one that matters. */
-    ReleaseOutcome release(Attempt attempt, long deadline) throws InterruptedException {
+    ReleaseOutcome release(QuorumAttempt attempt, long deadline) throws InterruptedException {
         QuorumRequest request = nodes.newRequest();
         byte[][] arguments = attempt.releaseArguments(true);
         for (int node = 0; node < nodes.size(); node++) {
@@ -45,7 +45,7 @@ final class QuorumReleaser {
      * @param responses the latest responses; nodes that declined are skipped
      * @param publish whether one node should notify the waiters
      */
-    void rollBack(Attempt attempt, QuorumRequest responses, boolean publish) {
+    void rollBack(QuorumAttempt attempt, QuorumRequest responses, boolean publish) {
         responses.close();
         boolean needsPublisher = publish;
         for (int node = 0; node < nodes.size(); node++) {
@@ -59,7 +59,7 @@ final class QuorumReleaser {
     }
 
     /** Releases any votes that earlier attempts with the same owner ID may have left on any node. */
-    void abandon(Attempt attempt, long deadline) throws InterruptedException {
+    void abandon(QuorumAttempt attempt, long deadline) throws InterruptedException {
         QuorumRequest request = nodes.broadcast(RedlockScripts.RELEASE, attempt.releaseArguments(true));
         request.awaitAll(nodeDeadline(deadline));
         request.await(Tally::quorumResponded, deadline);
@@ -67,7 +67,7 @@ final class QuorumReleaser {
     }
 
     /** Makes the votes of a held lock expire after this time. */
-    void expireAfter(Attempt attempt, Duration remaining, long deadline) throws BackendException, InterruptedException {
+    void expireAfter(QuorumAttempt attempt, Duration remaining, long deadline) throws BackendException, InterruptedException {
         Duration rounded = Duration.ofMillis(Deadlines.ceilMillis(remaining));
         QuorumRequest request = nodes.broadcast(RedlockScripts.EXPIRE, attempt.renewArguments(rounded));
         request.awaitAll(nodeDeadline(deadline));

@@ -33,7 +33,7 @@ final class QuorumRenewer {
     }
 
     /** Renews several locks with one write to each node, and returns their states in the same order. */
-    List<HoldState> renew(List<Attempt> attempts, List<Duration> leases, long deadline) throws InterruptedException {
+    List<HoldState> renew(List<QuorumAttempt> attempts, List<Duration> leases, long deadline) throws InterruptedException {
         long start = time.nanoTime();
         List<Renewal> renewals = IntStream.range(0, attempts.size())
                 .mapToObj(i -> new Renewal(attempts.get(i), leases.get(i)))
@@ -56,12 +56,12 @@ final class QuorumRenewer {
     }
 
     /** Returns whether an owner still has its quorum. Does not extend the lease. */
-    HoldState check(Attempt attempt, long deadline) throws InterruptedException {
+    HoldState check(QuorumAttempt attempt, long deadline) throws InterruptedException {
         long start = time.nanoTime();
         return awaitState(attempt, nodes.broadcast(RedlockScripts.CHECK, attempt.checkArguments()), start, deadline);
     }
 
-    private HoldState awaitState(Attempt attempt, QuorumRequest request, long start, long deadline)
+    private HoldState awaitState(QuorumAttempt attempt, QuorumRequest request, long start, long deadline)
             throws InterruptedException {
         request.await(Tally::isAcceptedOrRejected, deadline);
         Tally tally = request.close();
@@ -81,13 +81,13 @@ final class QuorumRenewer {
 
     /** The renewal of one lock. */
     private final class Renewal {
-        private final Attempt attempt;
+        private final QuorumAttempt attempt;
         private final Duration lease;
         private final QuorumRequest extension = nodes.newRequest();
         /** Counts the extended votes together with the restored ones; null if no vote was missing. */
         private @Nullable QuorumRequest restoration;
 
-        Renewal(Attempt attempt, Duration lease) {
+        Renewal(QuorumAttempt attempt, Duration lease) {
             this.attempt = attempt;
             this.lease = lease;
         }

@@ -132,7 +132,7 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
         }
         Reservations.Retries retries = reservations.retries(deadline);
         while (true) {
-            Attempt attempt = newAttempt(request);
+            QuorumAttempt attempt = newAttempt(request);
             QuorumAcquirer.Outcome outcome = requestVotes(attempt, deadline);
             if (!(outcome instanceof QuorumAcquirer.Busy busy)) {
                 return granted(attempt, (QuorumAcquirer.Granted) outcome);
@@ -145,8 +145,8 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
 
     private AcquireResult acquireInQueue(AcquireAttempt request, LockSubscription subscription, long deadline)
             throws BackendException, InterruptedException {
-        Attempt attempt = newAttempt(request);
-        attempt.setQueueEntry(new Attempt.QueueEntry(
+        QuorumAttempt attempt = newAttempt(request);
+        attempt.setQueueEntry(new QuorumAttempt.QueueEntry(
                 reservations.clientId(), subscription.ticketForAttempt(), reservations.millis()));
         boolean wasSubscribed = subscription.isComplete();
         QuorumAcquirer.Outcome outcome;
@@ -166,7 +166,7 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
         return granted(attempt, (QuorumAcquirer.Granted) outcome);
     }
 
-    private QuorumAcquirer.Outcome requestVotes(Attempt attempt, long deadline)
+    private QuorumAcquirer.Outcome requestVotes(QuorumAttempt attempt, long deadline)
             throws BackendException, InterruptedException {
         long sentAt = time.nanoTime();
         QuorumAcquirer.Outcome outcome = acquirer.acquire(attempt, deadline);
@@ -176,12 +176,12 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
         return outcome;
     }
 
-    private AcquireResult granted(Attempt attempt, QuorumAcquirer.Granted grant) {
+    private AcquireResult granted(QuorumAttempt attempt, QuorumAcquirer.Granted grant) {
         return new AcquireResult.Granted(new RedlockHold(attempt, renewer, releaser), grant.confirmedAt());
     }
 
-    private Attempt newAttempt(AcquireAttempt request) {
-        return new Attempt(
+    private QuorumAttempt newAttempt(AcquireAttempt request) {
+        return new QuorumAttempt(
                 nodes.size(), names, request.name(), request.id(), attemptNumbers.incrementAndGet(), request.lease());
     }
 

@@ -10,17 +10,17 @@ import java.util.OptionalLong;
 
 /** A held lock: an attempt that has the votes of a quorum. Redlock has no fencing tokens. */
 final class RedlockHold implements Hold {
-    private final Attempt attempt;
+    private final QuorumAttempt attempt;
     private final QuorumRenewer renewer;
     private final QuorumReleaser releaser;
 
-    RedlockHold(Attempt attempt, QuorumRenewer renewer, QuorumReleaser releaser) {
+    RedlockHold(QuorumAttempt attempt, QuorumRenewer renewer, QuorumReleaser releaser) {
         this.attempt = attempt;
         this.renewer = renewer;
         this.releaser = releaser;
     }
 
-    Attempt attempt() {
+    QuorumAttempt attempt() {
         return attempt;
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.lock.redlock;
 
-import static dev.holdfast.lock.redlock.Attempt.bytes;
+import static dev.holdfast.lock.redlock.QuorumAttempt.bytes;
 
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.redis.client.KeyScan;

@@ -3,7 +3,7 @@ package dev.holdfast.lock.redlock;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
-import dev.holdfast.lock.redis.client.jedis.ConnectionPool;
+import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.redis.client.jedis.ConnectionSource;
 import dev.holdfast.lock.redis.client.jedis.SharedConnectionPool;
 import dev.holdfast.lock.spi.BackendException;
@@ -76,7 +76,7 @@ public final class RedlockLockProvider implements LockProvider {
         RedlockSettings settings;
         if (clients == null) {
             settings = RedlockSettings.read(options);
-            settings.nodes().forEach(node -> servers.add(new ConnectionPool(node, time)));
+            settings.nodes().forEach(node -> servers.add(new OwnConnectionPool(node, time)));
         } else {
             settings = RedlockSettings.readForClients(options, clients.size());
             for (RedisClient client : clients) {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.redis.client.RedisEndpoint;
 import dev.holdfast.lock.redis.client.RedisNames;
-import dev.holdfast.lock.redis.client.jedis.ConnectionPool;
+import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.redis.client.jedis.PipelinedConnection;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest.ResponseHandler;
@@ -39,7 +39,7 @@ class PendingReleasesTest {
         }
         PendingReleases releases = new PendingReleases(0, connection, Wait.TIME);
         try {
-            WeakReference<Attempt> attempt = release(releases, vote);
+            WeakReference<QuorumAttempt> attempt = release(releases, vote);
             Wait.until("the attempt is unreachable", () -> {
                 System.gc();
                 return attempt.refersTo(null);
@@ -56,11 +56,11 @@ class PendingReleasesTest {
         long limit = Duration.ofSeconds(10).toNanos();
         PipelinedConnection.Timeouts timeouts = new PipelinedConnection.Timeouts(limit, LEASE.toNanos(), limit);
         return new PipelinedConnection(
-                "test", new ConnectionPool(endpoint, Wait.TIME), Wait.TIME, timeouts, handshake -> {}, null);
+                "test", new OwnConnectionPool(endpoint, Wait.TIME), Wait.TIME, timeouts, handshake -> {}, null);
     }
 
-    private static WeakReference<Attempt> release(PendingReleases releases, PipelinedRequest vote) {
-        Attempt attempt = new Attempt(1, new RedisNames("holdfast"), "x", "owner", 1, LEASE);
+    private static WeakReference<QuorumAttempt> release(PendingReleases releases, PipelinedRequest vote) {
+        QuorumAttempt attempt = new QuorumAttempt(1, new RedisNames("holdfast"), "x", "owner", 1, LEASE);
         attempt.setVoteRequest(0, vote);
         assertThat(attempt.mayHaveVote(0)).isTrue();
         releases.release(attempt, attempt.releaseArguments(false), ResponseHandler.NONE);

@@ -62,7 +62,7 @@ public final class AsyncConnector implements NodeConnector {
         try {
             return new Reply(Objects.requireNonNull(session.await(request, deadline)), request.sentAt());
         } catch (BackendException e) {
-            if (!Failures.hasCode(e, "NOSCRIPT") || Deadlines.hasPassed(time, deadline)) {
+            if (!LibraryErrors.hasCode(e, "NOSCRIPT") || Deadlines.hasPassed(time, deadline)) {
                 throw e;
             }
             // The server's script cache was flushed.

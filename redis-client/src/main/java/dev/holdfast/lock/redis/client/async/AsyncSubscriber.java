@@ -161,7 +161,7 @@ final class AsyncSubscriber {
                 }
                 if (session == this) {
                     // Callers should poll instead of waiting for the next attempt.
-                    BackendException translated = Failures.notConnected(server, failure);
+                    BackendException translated = LibraryErrors.notConnected(server, failure);
                     entries.values().forEach(entry -> entry.confirmed.complete(translated));
                 }
                 end();
@@ -186,7 +186,7 @@ final class AsyncSubscriber {
                 return;
             }
             if (failure != null) {
-                entry.confirmed.complete(Failures.failed(server, "SUBSCRIBE", failure));
+                entry.confirmed.complete(LibraryErrors.failed(server, "SUBSCRIBE", failure));
                 return;
             }
             entry.activeOn = this;
@@ -215,7 +215,7 @@ final class AsyncSubscriber {
                     CompletableFuture.completedFuture(connection).thenCompose(command::apply);
             Connecting.expire(response, time, RESPONSE_TIMEOUT);
             return response.whenComplete((ignored, failure) -> {
-                if (failure != null && Failures.failed(server, "", failure).kind() == BackendException.Kind.UNCLEAR) {
+                if (failure != null && LibraryErrors.failed(server, "", failure).kind() == BackendException.Kind.UNCLEAR) {
                     end();
                 }
             });

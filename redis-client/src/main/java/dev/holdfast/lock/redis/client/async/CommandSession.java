@@ -66,13 +66,13 @@ final class CommandSession {
 
     void awaitOpen(long deadline) throws BackendException, InterruptedException {
         if (!time.await(opened, deadline)) {
-            throw Failures.notConnected(server, new TimeoutException());
+            throw LibraryErrors.notConnected(server, new TimeoutException());
         }
         try {
             opened.join();
         } catch (CompletionException e) {
             close();
-            throw Failures.notConnected(server, e);
+            throw LibraryErrors.notConnected(server, e);
         }
     }
 
@@ -211,7 +211,7 @@ final class CommandSession {
         try {
             return request.response().join();
         } catch (CompletionException e) {
-            BackendException failure = Failures.failed(server, request.operation(), e);
+            BackendException failure = LibraryErrors.failed(server, request.operation(), e);
             if (failure.kind() == BackendException.Kind.UNCLEAR) {
                 close();
             }

@@ -26,7 +26,7 @@ import redis.clients.jedis.exceptions.JedisException;
 public final class PipelinedConnection {
     private static final Backoff RECONNECT = new Backoff(Duration.ofMillis(10), Duration.ofSeconds(1));
 
-    /** An idle connection blocks in a read. {@link RequestQueue} enforces the response timeout. */
+    /** An idle connection blocks in a read. {@link PipelineQueue} enforces the response timeout. */
     private static final long READ_TIMEOUT = Duration.ofHours(1).toNanos();
 
     /**
@@ -65,7 +65,7 @@ public final class PipelinedConnection {
     private final TimeSource time;
     private final Timeouts timeouts;
     private final Listener listener;
-    private final RequestQueue queue;
+    private final PipelineQueue queue;
     private final ResponseReader responses;
     private final Thread reader;
     private final CompletableFuture<Void> firstAttempt = new CompletableFuture<>();
@@ -90,7 +90,7 @@ public final class PipelinedConnection {
         this.time = time;
         this.timeouts = timeouts;
         this.listener = listener;
-        this.queue = new RequestQueue(source.server(), source.window(), timeouts.response(), time);
+        this.queue = new PipelineQueue(source.server(), source.window(), timeouts.response(), time);
         this.responses = new ResponseReader(queue, onMessage);
         this.reader = new Thread(null, this::run, threadName, 0, false);
     }

@@ -30,7 +30,7 @@ final class PooledPipeline {
     private final TimeSource time;
     private final long operationTimeout;
     private final Runnable onSilence;
-    private final RequestQueue queue;
+    private final PipelineQueue queue;
     private final ResponseReader reader;
     private final AtomicBoolean workerRunning = new AtomicBoolean();
     private final AtomicInteger abandonedCalls = new AtomicInteger();
@@ -46,7 +46,7 @@ final class PooledPipeline {
         this.time = time;
         this.operationTimeout = operationTimeout;
         this.onSilence = onSilence;
-        queue = new RequestQueue(source.server(), source.window(), operationTimeout, time);
+        queue = new PipelineQueue(source.server(), source.window(), operationTimeout, time);
         reader = new ResponseReader(queue, null);
     }
 
@@ -154,10 +154,10 @@ final class PooledPipeline {
 
     /** Tells the source before the callers, so that their retries do not get idle connections with the same fault. */
     private void discard(JedisConnection connection, @Nullable JedisException cause) {
-        RequestQueue.End end = queue.abortConnection();
+        PipelineQueue.End end = queue.abortConnection();
         try {
-            source.discard(connection, end == RequestQueue.End.FAILED || end == RequestQueue.End.SILENT);
-            if (end == RequestQueue.End.SILENT) {
+            source.discard(connection, end == PipelineQueue.End.FAILED || end == PipelineQueue.End.SILENT);
+            if (end == PipelineQueue.End.SILENT) {
                 onSilence.run();
             }
         } finally {

@@ -8,7 +8,7 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** Reads responses from a connection and completes the requests of a {@link RequestQueue} with them. */
+/** Reads responses from a connection and completes the requests of a {@link PipelineQueue} with them. */
 final class ResponseReader {
     private static final byte[] MESSAGE = "message".getBytes(StandardCharsets.US_ASCII);
 
@@ -21,11 +21,11 @@ final class ResponseReader {
         UNEXPECTED
     }
 
-    private final RequestQueue queue;
+    private final PipelineQueue queue;
     private final @Nullable BiConsumer<String, String> onMessage;
 
     /** @param onMessage receives the channel and text of each pub/sub message; null if nothing ever subscribes */
-    ResponseReader(RequestQueue queue, @Nullable BiConsumer<String, String> onMessage) {
+    ResponseReader(PipelineQueue queue, @Nullable BiConsumer<String, String> onMessage) {
         this.queue = queue;
         this.onMessage = onMessage;
     }

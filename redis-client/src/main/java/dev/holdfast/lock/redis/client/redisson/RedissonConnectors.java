@@ -6,7 +6,7 @@ import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.async.AsyncConnector;
-import dev.holdfast.lock.redis.client.async.Failures;
+import dev.holdfast.lock.redis.client.async.LibraryErrors;
 import dev.holdfast.lock.redis.client.topology.RoutedConnector;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
@@ -87,7 +87,7 @@ public final class RedissonConnectors {
             }
             return primaries;
         } catch (RedisException | CompletionException e) {
-            throw Failures.notConnected(SERVER, RedissonServer::parseError, e);
+            throw LibraryErrors.notConnected(SERVER, RedissonServer::parseError, e);
         }
     }
 

@@ -46,7 +46,7 @@ class JedisConnectorIT {
     }
 
     private static ConnectionSource pool(int port) {
-        return new ConnectionPool(
+        return new OwnConnectionPool(
                 new RedisEndpoint("127.0.0.1", port, 0, Optional.empty(), Optional.empty(), 2, Optional.empty()),
                 Wait.TIME);
     }

@@ -3,7 +3,7 @@ package dev.holdfast.lock.redis.client.topology;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.redis.client.RedisEndpoint;
-import dev.holdfast.lock.redis.client.jedis.ConnectionPool;
+import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.redis.client.jedis.JedisConnector;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
@@ -34,7 +34,7 @@ class SentinelDiscoveryIT {
                     List.of(outdated.seeds().get(0).address(), toCurrent.address()),
                     RedisSentinels.MASTER,
                     address ->
-                            new JedisConnector(new ConnectionPool(settings.at(address), Wait.TIME), Wait.TIME, TIMEOUT),
+                            new JedisConnector(new OwnConnectionPool(settings.at(address), Wait.TIME), Wait.TIME, TIMEOUT),
                     Wait.TIME,
                     TIMEOUT);
             List<Integer> reportedPorts = new CopyOnWriteArrayList<>();

@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * Pools the connections that Holdfast opens itself. Jedis' own pool is unsuitable, because its borrow timeout does not
  * cover connecting and logging in.
  */
-public final class ConnectionPool implements ConnectionSource {
+public final class OwnConnectionPool implements ConnectionSource {
     /** A connection that has been idle for longer is validated before use, because the peer may have closed it. */
     private static final long VALIDATE_AFTER = Duration.ofMillis(500).toNanos();
 
@@ -36,7 +36,7 @@ public final class ConnectionPool implements ConnectionSource {
     private volatile boolean closed;
 
     /** Creates an empty pool that connects on demand. */
-    public ConnectionPool(RedisEndpoint endpoint, TimeSource time) {
+    public OwnConnectionPool(RedisEndpoint endpoint, TimeSource time) {
         this.endpoint = endpoint;
         this.time = time;
         factory = new ConnectionFactory(endpoint, time);

@@ -12,10 +12,10 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 
 /** Tests how many requests share each write. */
-class RequestQueueTest {
+class PipelineQueueTest {
     private final VirtualTime time = new VirtualTime();
-    private final RequestQueue queue =
-            new RequestQueue("server", 100_000, Duration.ofSeconds(2).toNanos(), time);
+    private final PipelineQueue queue =
+            new PipelineQueue("server", 100_000, Duration.ofSeconds(2).toNanos(), time);
     private final List<Integer> writes = new ArrayList<>();
 
     private void submit(int requests) {

@@ -20,7 +20,7 @@ import redis.clients.jedis.exceptions.JedisNoScriptException;
  * many bytes as fit into the send buffer, so that no write blocks. Under load, requests collect in the output buffer
  * and share one write. This class is thread-safe, and runs callbacks outside its lock.
  */
-final class RequestQueue {
+final class PipelineQueue {
     /** While this many writes await responses, new requests stay in the output buffer until one of them completes. */
     private static final int MAX_FLUSHES = 4;
 
@@ -59,7 +59,7 @@ final class RequestQueue {
     /** The linkage error that ended the connection, if any. */
     private volatile @Nullable LinkageError conflict;
 
-    RequestQueue(String server, int window, long responseTimeout, TimeSource time) {
+    PipelineQueue(String server, int window, long responseTimeout, TimeSource time) {
         this.server = server;
         this.window = window;
         this.responseTimeout = responseTimeout;

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /** One attempt to acquire a lock. Builds the script arguments and tracks which nodes may have voted for it. */
-final class Attempt {
+final class QuorumAttempt {
     private static final int MIN_UPTIME_INDEX = 7;
 
     private final RedisNames names;
@@ -36,7 +36,7 @@ final class Attempt {
     }
 
     /** @param number greater than the numbers of all earlier attempts with the same owner ID */
-    Attempt(int nodes, RedisNames names, String name, String ownerId, long number, Duration lease) {
+    QuorumAttempt(int nodes, RedisNames names, String name, String ownerId, long number, Duration lease) {
         this.names = names;
         this.name = name;
         this.ownerId = ownerId;

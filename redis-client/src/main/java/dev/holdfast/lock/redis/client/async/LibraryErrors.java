@@ -8,11 +8,11 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Translates the exceptions of a client library into {@link BackendException}s. */
-public final class Failures {
+public final class LibraryErrors {
     /** Bounds the search through causes, which can form a cycle. */
     private static final int MAX_CAUSES = 10;
 
-    private Failures() {}
+    private LibraryErrors() {}
 
     /** An error response in the server's words, without the decorations that libraries add. */
     static final class ErrorResponse extends Exception {
