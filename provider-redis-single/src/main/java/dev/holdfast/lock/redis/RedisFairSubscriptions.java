@@ -1,8 +1,10 @@
 package dev.holdfast.lock.redis;
 
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,22 +18,17 @@ final class RedisFairSubscriptions {
     private static final System.Logger LOG = System.getLogger(RedisFairSubscriptions.class.getPackageName());
     private static final long LINGER = Duration.ofMillis(200).toNanos();
 
-    /** Compared by identity, so that an old timer cannot close a subscription that was used again. */
-    private static final class Idle {
-        final Subscription subscription;
-
-        Idle(Subscription subscription) {
-            this.subscription = subscription;
-        }
-    }
+    private record Idle(Subscription subscription, long closeAt) {}
 
     private final RedisWaiters waiters;
     private final TimeSource time;
     private final Map<String, Idle> idle = new ConcurrentHashMap<>();
+    private final Alarm closeAlarm;
 
     RedisFairSubscriptions(RedisWaiters waiters, TimeSource time) {
         this.waiters = waiters;
         this.time = time;
+        closeAlarm = new Alarm(time, this::closeExpired);
     }
 
     /** Returns a subscription to a lock's notifications, or null if subscribing failed. */
@@ -50,17 +47,21 @@ final class RedisFairSubscriptions {
     }
 
     void giveBack(String name, Subscription subscription) {
-        Idle unused = new Idle(subscription);
+        Idle unused = new Idle(subscription, time.nanoTime() + LINGER);
         Idle replaced = idle.put(name, unused);
         if (replaced != null) {
             replaced.subscription.close();
         }
-        time.schedule(
-                () -> {
-                    if (idle.remove(name, unused)) {
-                        subscription.close();
-                    }
-                },
-                time.nanoTime() + LINGER);
+        closeAlarm.setAt(unused.closeAt);
+    }
+
+    private void closeExpired() {
+        idle.forEach((name, unused) -> {
+            if (!Deadlines.hasPassed(time, unused.closeAt)) {
+                closeAlarm.setAt(unused.closeAt);
+            } else if (idle.remove(name, unused)) {
+                unused.subscription.close();
+            }
+        });
     }
 }

@@ -60,7 +60,7 @@ enum RedisLayout {
         this.acquire = acquire;
         this.release = release;
         handOver = new RedisScript(RedisLayout.class, scriptPrefix + "handover", 2, "server", "grant");
-        renew = new RedisScript(RedisLayout.class, scriptPrefix + "renew", 1);
+        renew = new RedisScript(RedisLayout.class, scriptPrefix + "renew", 1).withPriority();
         expire = new RedisScript(RedisLayout.class, scriptPrefix + "expire", 1);
         check = new RedisScript(RedisLayout.class, scriptPrefix + "check", 1);
         inspect = new RedisScript(RedisLayout.class, scriptPrefix + "inspect", 1);

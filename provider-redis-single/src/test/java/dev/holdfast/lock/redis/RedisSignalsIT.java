@@ -16,6 +16,7 @@ import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -47,9 +48,10 @@ class RedisSignalsIT {
         link.close();
         Wait.until("no subscription is left", () -> channels() == 0);
         Wait.until(
-                "no thread is left",
-                () -> Thread.getAllStackTraces().keySet().stream()
-                        .noneMatch(t -> t.getName().startsWith("holdfast-redis")));
+                "no thread reads from a subscriber connection",
+                () -> Thread.getAllStackTraces().values().stream()
+                        .flatMap(Arrays::stream)
+                        .noneMatch(frame -> frame.getClassName().contains("JedisPubSubServer")));
     }
 
     private int channels() {
@@ -163,7 +165,7 @@ class RedisSignalsIT {
     }
 
     @Test
-    void aLostConnectionNotifiesEveryWaiterOnceAndReconnects() throws Exception {
+    void everyWaiterIsNotifiedWhenTheConnectionIsLostAndWhenItIsBack() throws Exception {
         AtomicInteger x = new AtomicInteger();
         AtomicInteger y = new AtomicInteger();
         acquire(holder, "x");
@@ -172,10 +174,11 @@ class RedisSignalsIT {
         try (Jedis admin = server.admin()) {
             admin.clientKill(ClientKillParams.clientKillParams().type(ClientType.PUBSUB));
         }
-        Wait.until("listeners ran", () -> x.get() == 1 && y.get() == 1);
+        Wait.until("listeners ran", () -> x.get() > 0 && y.get() > 0);
         Wait.until("subscribed again", () -> channels() == 2 && retryAfter("x").toMillis() == 1000);
-        releaseOf("y", () -> y.get() == 2);
-        assertThat(x).hasValue(1);
+        Wait.until("listeners ran again", () -> x.get() == 2 && y.get() == 2);
+        releaseOf("y", () -> y.get() == 3);
+        assertThat(x).hasValue(2);
     }
 
     @Test

@@ -47,7 +47,7 @@ final class Node implements PipelinedConnection.Listener {
         this.admission = admission;
         PipelinedConnection.Timeouts timeouts = new PipelinedConnection.Timeouts(
                 settings.openTimeout(), settings.operationTimeout(), settings.responseTimeout());
-        connection = new PipelinedConnection("holdfast-redlock-" + source.server(), source, time, timeouts, this, null);
+        connection = new PipelinedConnection("holdfast-redlock-" + source.server(), source, time, timeouts, this);
         guard = new RestartGuard(source.server(), Duration.ofNanos(settings.maxLease()));
         releases = new PendingReleases(index, connection, time);
     }
@@ -104,9 +104,9 @@ final class Node implements PipelinedConnection.Listener {
     }
 
     /** Requests this node's vote. A node that the restart guard excludes is reported as a failure. */
-    PipelinedRequest requestVote(QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
+    PipelinedRequest requestVote(RedisScript script, QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         PipelinedRequest request = PipelinedRequest.script(
-                RedlockScripts.ACQUIRE,
+                script,
                 () -> QuorumAttempt.withMinUptime(arguments, guard.minUptimeSeconds()),
                 (response, failure) -> {
                     if (response instanceof Long code && code < 0) {

@@ -1,5 +1,6 @@
 package dev.holdfast.lock.redlock;
 
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.jedis.PipelinedConnection;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest.ResponseHandler;
@@ -9,7 +10,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Releases votes on one node, and retries until the node confirms or the vote has expired. If the vote request may
@@ -24,13 +24,13 @@ final class PendingReleases {
     /** Maps each unreleased vote to the instant at which it has expired by itself. */
     private final Map<QuorumAttempt, Long> pending = new ConcurrentHashMap<>();
 
-    private final AtomicBoolean retryScheduled = new AtomicBoolean();
-    private volatile boolean closed;
+    private final Alarm retryAlarm;
 
     PendingReleases(int node, PipelinedConnection connection, TimeSource time) {
         this.node = node;
         this.connection = connection;
         this.time = time;
+        retryAlarm = new Alarm(time, this::retry);
     }
 
     /**
@@ -61,7 +61,7 @@ final class PendingReleases {
     }
 
     void close() {
-        closed = true;
+        retryAlarm.close();
         pending.clear();
     }
 
@@ -70,20 +70,14 @@ final class PendingReleases {
             if (response != null && !attempt.mayVoteLate(node)) {
                 pending.remove(attempt);
             } else {
-                scheduleRetry();
+                retryAlarm.setIn(RETRY_INTERVAL);
             }
             callback.completed(response, failure);
         });
     }
 
-    private void scheduleRetry() {
-        if (!closed && retryScheduled.compareAndSet(false, true)) {
-            time.schedule(this::retry, time.nanoTime() + RETRY_INTERVAL);
-        }
-    }
-
     private void retry() {
-        retryScheduled.set(false);
+        
         if (connection.isConnected()) {
             resend();
             return;
@@ -91,7 +85,7 @@ final class PendingReleases {
         // The next connection resends the remaining releases.
         dropExpired();
         if (!pending.isEmpty()) {
-            scheduleRetry();
+            retryAlarm.setIn(RETRY_INTERVAL);
         }
     }
 

@@ -114,7 +114,7 @@ final class QuorumRenewer {
             byte[][] arguments = attempt.acquireArguments(lease);
             for (int node = 0; node < nodes.size(); node++) {
                 if (isMissing(node)) {
-                    votes.track(node, nodes.get(node).requestVote(attempt, arguments, votes.callback(node)));
+                    votes.track(node, nodes.get(node).requestVote(RedlockScripts.RESTORE, attempt, arguments, votes.callback(node)));
                 } else {
                     votes.carryOver(node, extension.vote(node) == Vote.YES ? Vote.YES : Vote.NO);
                 }

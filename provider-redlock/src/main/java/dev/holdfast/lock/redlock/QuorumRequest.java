@@ -3,6 +3,7 @@ package dev.holdfast.lock.redlock;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -12,9 +13,7 @@ import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,9 +34,9 @@ final class QuorumRequest {
     private final NodeSet nodes;
     private final TimeSource time;
     private final @Nullable PipelinedRequest[] requests;
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex mutex = new Mutex();
 
-    // Guarded by the lock.
+    // Guarded by the mutex.
     private final @Nullable Result[] results;
     private int yes;
     private int no;
@@ -74,7 +73,7 @@ final class QuorumRequest {
 
     private void add(int node, Result result) {
         CompletableFuture<Void> waiter;
-        lock.lock();
+        mutex.lock();
         try {
             if (closed || results[node] != null) {
                 return;
@@ -87,7 +86,7 @@ final class QuorumRequest {
             }
             waiter = isWaitOver() ? wakeUp : null;
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
         if (waiter != null) {
             waiter.complete(null);
@@ -102,7 +101,7 @@ final class QuorumRequest {
     /** Waits until the condition holds, every node has a result, or the deadline has passed. */
     void await(Predicate<Tally> condition, long deadline) throws InterruptedException {
         CompletableFuture<Void> signal;
-        lock.lock();
+        mutex.lock();
         try {
             awaited = condition;
             if (isWaitOver()) {
@@ -111,7 +110,7 @@ final class QuorumRequest {
             signal = new CompletableFuture<>();
             wakeUp = signal;
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
         time.await(signal, deadline);
     }
@@ -131,7 +130,7 @@ final class QuorumRequest {
 
     /** Stops counting, cancels unsent requests, and returns the final tally, in which pending nodes have failed. */
     Tally close() {
-        Tally result = locked(() -> {
+        Tally result = mutex.get(() -> {
             if (!closed) {
                 closed = true;
                 failedEarly = tally().isUnavailable();
@@ -149,7 +148,7 @@ final class QuorumRequest {
     }
 
     Tally tally() {
-        return locked(() -> new Tally(nodes.size(), yes, no, failed));
+        return mutex.get(() -> new Tally(nodes.size(), yes, no, failed));
     }
 
     /** Returns a node's vote, or null if it has no result. */
@@ -201,7 +200,7 @@ final class QuorumRequest {
 
     /** Explains, after {@link #close()}, why no quorum responded. */
     BackendException failure() {
-        boolean early = locked(() -> failedEarly);
+        boolean early = mutex.get(() -> failedEarly);
         List<RedlockErrors.NodeFailure> failures = new ArrayList<>();
         for (int index = 0; index < results.length; index++) {
             Node node = nodes.get(index);
@@ -219,20 +218,11 @@ final class QuorumRequest {
     }
 
     private @Nullable Result result(int node) {
-        lock.lock();
+        mutex.lock();
         try {
             return results[node];
         } finally {
-            lock.unlock();
-        }
-    }
-
-    private <T> T locked(Supplier<T> action) {
-        lock.lock();
-        try {
-            return action.get();
-        } finally {
-            lock.unlock();
+            mutex.unlock();
         }
     }
 }

@@ -227,8 +227,8 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
     @Override
     public void close() {
         lookout.close();
-        subscriptions.stop();
+        subscriptions.close();
         nodes.close();
-        subscriptions.awaitTermination();
+        
     }
 }

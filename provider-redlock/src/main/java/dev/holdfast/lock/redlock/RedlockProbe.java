@@ -11,11 +11,11 @@ import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.Waiting;
 import dev.holdfast.lock.spi.LockBackend.Observed;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,9 +67,11 @@ final class RedlockProbe {
     private final List<String> servers;
     private final Duration maxLease;
     private final Runnable onChange;
-    private final ReentrantLock lock = new ReentrantLock();
-    /** Replaced under the lock. */
+    private final Mutex mutex = new Mutex();
+    /** Replaced under the mutex. */
     private volatile List<Evidence> evidence;
+
+    private boolean unreported;
 
     /** @param onChange runs when an update changes the result of {@link #observed()}; must not block */
     RedlockProbe(List<String> servers, Duration maxLease, Runnable onChange) {
@@ -81,7 +83,7 @@ final class RedlockProbe {
 
     /** Records a node's INFO response, and returns the reasons why the node must not vote. */
     List<String> update(int node, NodeInfo info) {
-        lock.lock();
+        mutex.lock();
         try {
             List<Evidence> all = new ArrayList<>(evidence);
             List<String> problems = new ArrayList<>(info.problems());
@@ -94,12 +96,16 @@ final class RedlockProbe {
             all.set(node, new Evidence(info, problems, replicated));
             Observed before = observed();
             evidence = all;
-            if (!observed().equals(before)) {
+            // The flag outlasts an error in the next steps, so that the next update reports the change.
+            boolean wasUnreported = unreported;
+            unreported = true;
+            if (wasUnreported || !observed().equals(before)) {
                 onChange.run();
             }
+            unreported = false;
             return problems;
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
     }
 

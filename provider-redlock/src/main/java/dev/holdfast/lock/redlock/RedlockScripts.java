@@ -6,7 +6,10 @@ import dev.holdfast.lock.redis.client.RedisScript;
 final class RedlockScripts {
     static final RedisScript ACQUIRE =
             new RedisScript(RedlockScripts.class, "acquire", 4, "acquire-uncontended", "queue");
-    static final RedisScript RENEW = new RedisScript(RedlockScripts.class, "renew", 1);
+    /** Requests a missing vote of a held lock, as a part of its renewal. */
+    static final RedisScript RESTORE = ACQUIRE.withPriority();
+
+    static final RedisScript RENEW = new RedisScript(RedlockScripts.class, "renew", 1).withPriority();
     static final RedisScript EXPIRE = new RedisScript(RedlockScripts.class, "expire", 1);
     static final RedisScript CHECK = new RedisScript(RedlockScripts.class, "check", 1);
     static final RedisScript RELEASE = new RedisScript(RedlockScripts.class, "release", 2, "queue");

@@ -2,13 +2,16 @@ package dev.holdfast.lock.redlock;
 
 import static dev.holdfast.lock.redlock.QuorumAttempt.bytes;
 
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.RedisNames;
 import dev.holdfast.lock.redis.client.Reservations;
 import dev.holdfast.lock.redis.client.jedis.ConnectionSource;
-import dev.holdfast.lock.redis.client.jedis.JedisSubscriber;
+import dev.holdfast.lock.redis.client.jedis.JedisPubSubServer;
+import dev.holdfast.lock.redis.client.async.Subscriber;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -39,7 +42,7 @@ final class ReleaseSubscriptions {
     /** Separates the lock's channel from the client ID in a client's own channel. Also defined in release.lua. */
     private static final String OWN_CHANNEL = "@";
 
-    private final List<JedisSubscriber> subscribers;
+    private final List<Subscriber> subscribers;
     private final NodeSet nodes;
     private final RedisNames names;
     private final String clientId;
@@ -54,7 +57,7 @@ final class ReleaseSubscriptions {
             TimeSource time,
             long connectTimeout) {
         this.subscribers = sources.stream()
-                .map(source -> new JedisSubscriber(source, time, connectTimeout))
+                .map(source -> new Subscriber(new JedisPubSubServer(source, time, connectTimeout), time, connectTimeout))
                 .toList();
         this.nodes = nodes;
         this.names = names;
@@ -65,14 +68,11 @@ final class ReleaseSubscriptions {
     /** Subscribes on all nodes, and returns when all have confirmed or failed, or at the deadline. */
     Subscription subscribe(String name, Runnable signal, long deadline) throws InterruptedException {
         LockSubscription subscription = new LockSubscription(name, signal);
-        byName.put(name, subscription);
-        CompletableFuture<?>[] confirmations = subscription.perNode.stream()
-                .map(JedisSubscriber.Pending::confirmed)
-                .toArray(CompletableFuture<?>[]::new);
         try {
-            time.await(CompletableFuture.allOf(confirmations), deadline);
+            byName.put(name, subscription);
+            time.await(subscription.start(), deadline);
             return subscription;
-        } catch (InterruptedException | RuntimeException e) {
+        } catch (InterruptedException | RuntimeException | Error e) {
             subscription.close();
             throw e;
         }
@@ -84,12 +84,8 @@ final class ReleaseSubscriptions {
         return byName.get(name);
     }
 
-    void stop() {
-        subscribers.forEach(JedisSubscriber::stop);
-    }
-
-    void awaitTermination() {
-        subscribers.forEach(JedisSubscriber::awaitTermination);
+    void close() {
+        subscribers.forEach(Subscriber::close);
     }
 
     /** The subscriptions to one lock's channel on all nodes. */
@@ -97,8 +93,8 @@ final class ReleaseSubscriptions {
         private final String name;
         private final String channel;
         private final Runnable signal;
-        private final List<JedisSubscriber.Pending> perNode;
-        private final AtomicBoolean backupScheduled = new AtomicBoolean();
+        private final List<Subscriber.Pending> parts = new ArrayList<>();
+        private final Alarm backupAlarm;
         private final AtomicBoolean mayBeQueued = new AtomicBoolean();
         private final AtomicLong ticket = new AtomicLong();
         private volatile long notifiedAt = time.nanoTime() - MAX_SLEEP;
@@ -107,11 +103,18 @@ final class ReleaseSubscriptions {
             this.name = name;
             this.channel = RedisNames.channel(names.key(name));
             this.signal = signal;
-            // release.lua explains the client's own channel. Only the lock's channel is required.
-            List<String> channels = List.of(channel + OWN_CHANNEL + clientId, channel);
-            this.perNode = subscribers.stream()
-                    .map(subscriber -> subscriber.subscribeAsync(channels, this::received))
-                    .toList();
+            backupAlarm = new Alarm(time, signal);
+        }
+
+        /** Subscribes on all nodes, and returns a future that completes when all have confirmed or failed. */
+        private CompletableFuture<Void> start() {
+            for (Subscriber subscriber : subscribers) {
+                // release.lua explains the client's own channel. Only the lock's channel is required.
+                parts.add(subscriber.subscribeAsync(channel + OWN_CHANNEL + clientId, this::received));
+                parts.add(subscriber.subscribeAsync(channel, this::received));
+            }
+            return CompletableFuture.allOf(
+                    parts.stream().map(Subscriber.Pending::confirmed).toArray(CompletableFuture<?>[]::new));
         }
 
         /** Handles a message, whose forms release.lua describes. */
@@ -121,14 +124,9 @@ final class ReleaseSubscriptions {
             if (forThisClient) {
                 notifiedAt = time.nanoTime();
                 signal.run();
-            } else if (backupScheduled.compareAndSet(false, true)) {
-                time.schedule(this::signalBackup, time.nanoTime() + BACKUP_DELAY);
+            } else {
+                backupAlarm.setIn(BACKUP_DELAY);
             }
-        }
-
-        private void signalBackup() {
-            backupScheduled.set(false);
-            signal.run();
         }
 
         /** Returns whether the subscription is active on every node. */
@@ -176,8 +174,11 @@ final class ReleaseSubscriptions {
         @Override
         public void close() {
             byName.remove(name, this);
-            leaveQueue();
-            perNode.forEach(Subscription::close);
+            try {
+                leaveQueue();
+            } finally {
+                parts.forEach(Subscription::close);
+            }
         }
     }
 }

@@ -56,7 +56,7 @@ class PendingReleasesTest {
         long limit = Duration.ofSeconds(10).toNanos();
         PipelinedConnection.Timeouts timeouts = new PipelinedConnection.Timeouts(limit, LEASE.toNanos(), limit);
         return new PipelinedConnection(
-                "test", new OwnConnectionPool(endpoint, Wait.TIME), Wait.TIME, timeouts, handshake -> {}, null);
+                "test", new OwnConnectionPool(endpoint, Wait.TIME), Wait.TIME, timeouts, handshake -> {});
     }
 
     private static WeakReference<QuorumAttempt> release(PendingReleases releases, PipelinedRequest vote) {

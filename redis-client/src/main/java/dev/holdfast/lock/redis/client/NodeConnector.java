@@ -24,10 +24,17 @@ public interface NodeConnector extends RedisConnector {
      *
      * @param operation the name of the operation in messages
      * @param commands the name and the arguments of each command
+     * @param priority whether the commands run a script {@linkplain RedisScript#withPriority with priority}
      * @return for each command a {@code Long}, a {@code byte[]}, null, or a list of such values; a map is a list of
      *     alternating keys and values
      * @throws BackendException for the first error response, or if the connection fails
      */
-    List<?> exchange(String operation, List<byte[][]> commands, long deadline)
+    List<?> exchange(String operation, List<byte[][]> commands, boolean priority, long deadline)
             throws BackendException, InterruptedException;
+
+    /** Sends commands without priority. */
+    default List<?> exchange(String operation, List<byte[][]> commands, long deadline)
+            throws BackendException, InterruptedException {
+        return exchange(operation, commands, false, deadline);
+    }
 }

@@ -18,6 +18,7 @@ public final class RedisScript {
     private final byte[] keys;
     private final byte[] source;
     private final byte[] sha;
+    private final boolean priority;
 
     /**
      * Loads a script.
@@ -27,20 +28,39 @@ public final class RedisScript {
      * @param includes the names of scripts with shared functions, which are prepended
      */
     public RedisScript(Class<?> anchor, String name, int keys, String... includes) {
+        this(name, keys, read(anchor, includes, name), false);
+    }
+
+    private RedisScript(String name, int keys, byte[] source, boolean priority) {
         this.name = name;
         this.keyCount = keys;
         this.keys = ascii(Integer.toString(keys));
-        StringBuilder text = new StringBuilder();
-        for (String include : includes) {
-            text.append(read(anchor, include));
-        }
-        source = text.append(read(anchor, name)).toString().getBytes(StandardCharsets.UTF_8);
+        this.source = source;
+        this.priority = priority;
         try {
             sha = ascii(
                     HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(source)));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException(e);
         }
+    }
+
+    /** Returns a copy for renewals, whose calls overtake queued requests and never wait for a caller's connection. */
+    public RedisScript withPriority() {
+        return new RedisScript(name, keyCount, source, true);
+    }
+
+    /** Returns whether this script is the result of {@link #withPriority}. */
+    public boolean hasPriority() {
+        return priority;
+    }
+
+    private static byte[] read(Class<?> anchor, String[] includes, String name) {
+        StringBuilder text = new StringBuilder();
+        for (String include : includes) {
+            text.append(read(anchor, include));
+        }
+        return text.append(read(anchor, name)).toString().getBytes(StandardCharsets.UTF_8);
     }
 
     private static String read(Class<?> anchor, String name) {

@@ -4,7 +4,7 @@ import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
 import dev.holdfast.lock.redis.client.ServerInfo;
-import dev.holdfast.lock.redis.client.async.CommandSession.Request;
+import dev.holdfast.lock.redis.client.async.CommandQueue.Request;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
@@ -27,7 +27,7 @@ public final class AsyncConnector implements NodeConnector {
     private final AsyncServer server;
     private final TimeSource time;
     private final long operationTimeout;
-    private final AsyncSubscriber subscriber;
+    private final Subscriber subscriber;
     private final AtomicReference<@Nullable CommandSession> current = new AtomicReference<>();
 
     /** The current session, and retired ones that still have callers. */
@@ -45,7 +45,7 @@ public final class AsyncConnector implements NodeConnector {
         this.server = server;
         this.time = time;
         this.operationTimeout = operationTimeout;
-        subscriber = new AsyncSubscriber(server, time, operationTimeout);
+        subscriber = new Subscriber(server, time, operationTimeout);
     }
 
     @Override
@@ -60,14 +60,14 @@ public final class AsyncConnector implements NodeConnector {
     private Reply reply(CommandSession session, RedisScript script, byte[][] call, Request request, long deadline)
             throws BackendException, InterruptedException {
         try {
-            return new Reply(Objects.requireNonNull(session.await(request, deadline)), request.sentAt());
+            return new Reply(Objects.requireNonNull(session.await(request, deadline)), request.sentAt);
         } catch (BackendException e) {
             if (!LibraryErrors.hasCode(e, "NOSCRIPT") || Deadlines.hasPassed(time, deadline)) {
                 throw e;
             }
             // The server's script cache was flushed.
             Request again = session.sendScript(script, true, call);
-            return new Reply(Objects.requireNonNull(session.await(again, deadline)), again.sentAt());
+            return new Reply(Objects.requireNonNull(session.await(again, deadline)), again.sentAt);
         }
     }
 
@@ -85,6 +85,16 @@ public final class AsyncConnector implements NodeConnector {
         List<Request> requests = calls.stream()
                 .map(call -> session.sendScript(script, false, call))
                 .toList();
+        try {
+            return awaitAll(session, script, calls, requests, deadline);
+        } finally {
+            requests.forEach(session::withdraw);
+        }
+    }
+
+    private List<Outcome> awaitAll(
+            CommandSession session, RedisScript script, List<byte[][]> calls, List<Request> requests, long deadline)
+            throws BackendException, InterruptedException {
         List<Outcome> outcomes = new ArrayList<>(calls.size());
         while (outcomes.size() < calls.size()) {
             int i = outcomes.size();
@@ -103,11 +113,11 @@ public final class AsyncConnector implements NodeConnector {
     }
 
     @Override
-    public List<?> exchange(String operation, List<byte[][]> commands, long deadline)
+    public List<?> exchange(String operation, List<byte[][]> commands, boolean priority, long deadline)
             throws BackendException, InterruptedException {
         return call(deadline, session -> {
             List<@Nullable Object> responses = new ArrayList<>();
-            for (Request request : session.sendTogether(operation, commands)) {
+            for (Request request : session.sendTogether(operation, commands, priority)) {
                 responses.add(session.await(request, deadline));
             }
             return responses;
@@ -122,9 +132,9 @@ public final class AsyncConnector implements NodeConnector {
 
     private static ServerInfo readServerInfo(CommandSession session, List<String> parameters, long deadline)
             throws BackendException, InterruptedException {
-        Request infoRequest = session.send("INFO", "INFO");
+        Request infoRequest = session.send("INFO", utf8("INFO"));
         List<Request> configRequests = parameters.stream()
-                .map(parameter -> session.send("CONFIG GET", "CONFIG", utf8("GET"), utf8(parameter)))
+                .map(parameter -> session.send("CONFIG GET", utf8("CONFIG"), utf8("GET"), utf8(parameter)))
                 .toList();
         String infoError = "";
         Map<String, String> info = Map.of();
@@ -254,8 +264,6 @@ public final class AsyncConnector implements NodeConnector {
         sessions.add(next);
         if (closed) {
             next.close();
-        } else {
-            next.open();
         }
         return next;
     }

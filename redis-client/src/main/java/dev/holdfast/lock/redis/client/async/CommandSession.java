@@ -2,27 +2,26 @@ package dev.holdfast.lock.redis.client.async;
 
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.async.CommandQueue.Request;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
-import java.nio.channels.ClosedChannelException;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /** One connection that all callers share, from the attempt to open it until it is closed. Thread-safe. */
 final class CommandSession {
-    /** A command that has been handed to the library. */
-    record Request(String operation, CompletableFuture<@Nullable Object> response, long sentAt) {}
+    
+
+    private static final byte[] EVAL = "EVAL".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] EVALSHA = "EVALSHA".getBytes(StandardCharsets.US_ASCII);
 
     private final AsyncServer server;
     private final TimeSource time;
@@ -30,15 +29,16 @@ final class CommandSession {
     private final Runnable onConnectionChange;
     private final Runnable onRetired;
     private final CompletableFuture<AsyncServer.Commands> opened = new CompletableFuture<>();
-    private final Set<Request> inFlight = ConcurrentHashMap.newKeySet();
+    private final CommandQueue commands;
+    private final long createdAt;
     private final AtomicInteger callers = new AtomicInteger();
+    private final AtomicBoolean connecting = new AtomicBoolean();
     private final AtomicBoolean retired = new AtomicBoolean();
     private final AtomicBoolean closed = new AtomicBoolean();
 
-    /** Keeps ASKING next to its command, and a script's source ahead of the calls that name it by its hash. */
-    private final ReentrantLock sendLock = new ReentrantLock();
-
+    /** Guarded by the queue's mutex, which keeps a script's source ahead of the calls that name it by its hash. */
     private final Set<RedisScript> sentScripts = new HashSet<>();
+
     private volatile boolean reported;
 
     /**
@@ -58,13 +58,23 @@ final class CommandSession {
         this.operationTimeout = operationTimeout;
         this.onConnectionChange = onConnectionChange;
         this.onRetired = onRetired;
+        commands = new CommandQueue(opened, time);
+        createdAt = time.nanoTime();
     }
 
-    void open() {
-        Connecting.start(() -> server.connect(this::close), opened, time, operationTimeout);
+    /** Starts to connect, unless that has begun. Every caller asks, because the one that created the session may stall. */
+    private void open() {
+        if (!connecting.get()) {
+            Connecting.start(this::connectOnce, opened, time, operationTimeout);
+        }
+    }
+
+    private CompletableFuture<AsyncServer.Commands> connectOnce() {
+        return connecting.compareAndSet(false, true) ? server.connect(this::close) : new CompletableFuture<>();
     }
 
     void awaitOpen(long deadline) throws BackendException, InterruptedException {
+        open();
         if (!time.await(opened, deadline)) {
             throw LibraryErrors.notConnected(server, new TimeoutException());
         }
@@ -86,14 +96,17 @@ final class CommandSession {
 
     /** Registers a caller, who must {@link #leave} later. Returns false if the session takes no more callers. */
     boolean enter() {
-        callers.incrementAndGet();
-        if (opened.isDone()) {
-            if (opened.isCompletedExceptionally()) {
+        if (!opened.isDone()) {
+            // The attempt's own timer may have been lost.
+            if (time.nanoTime() - createdAt > operationTimeout) {
                 close();
-            } else if (opened.join().isObsolete()) {
-                retire();
             }
+        } else if (opened.isCompletedExceptionally()) {
+            close();
+        } else if (opened.join().isObsolete()) {
+            retire();
         }
+        callers.incrementAndGet();
         if (retired.get()) {
             leave();
             return false;
@@ -124,7 +137,7 @@ final class CommandSession {
             return;
         }
         Connecting.close(opened);
-        inFlight.forEach(request -> complete(request, null, new ClosedChannelException()));
+        commands.close();
         if (reported) {
             onConnectionChange.run();
         }
@@ -141,77 +154,60 @@ final class CommandSession {
      * @param withSource whether to send the source in any case
      */
     Request sendScript(RedisScript script, boolean withSource, byte[][] keysAndArguments) {
-        byte[][] arguments = new byte[keysAndArguments.length + 2][];
-        arguments[1] = script.keys();
-        System.arraycopy(keysAndArguments, 0, arguments, 2, keysAndArguments.length);
-        sendLock.lock();
-        try {
+        Request request = new Request(script.toString(), time.nanoTime(), () -> {
             boolean eval = sentScripts.add(script) || withSource;
-            arguments[0] = eval ? script.source() : script.sha();
-            return send(script.toString(), eval ? "EVAL" : "EVALSHA", arguments);
-        } finally {
-            sendLock.unlock();
-        }
-    }
-
-    /** Sends commands, each a name and its arguments, with no other caller's command between them. */
-    List<Request> sendTogether(String operation, List<byte[][]> commands) {
-        sendLock.lock();
-        try {
-            return commands.stream()
-                    .map(words -> send(
-                            operation,
-                            new String(words[0], StandardCharsets.US_ASCII),
-                            Arrays.copyOfRange(words, 1, words.length)))
-                    .toList();
-        } finally {
-            sendLock.unlock();
-        }
-    }
-
-    Request send(String operation, String command, byte[]... arguments) {
-        Request request = new Request(operation, new CompletableFuture<>(), time.nanoTime());
-        inFlight.add(request);
-        sendLock.lock();
-        try {
-            if (closed.get()) {
-                complete(request, null, new ClosedChannelException());
-            } else {
-                var unused = opened.join()
-                        .send(command, arguments)
-                        .whenComplete((value, failure) -> complete(request, value, failure));
-            }
-        } catch (RuntimeException | LinkageError e) {
-            complete(request, null, e);
-        } finally {
-            sendLock.unlock();
-        }
+            byte[][] words = new byte[keysAndArguments.length + 3][];
+            words[0] = eval ? EVAL : EVALSHA;
+            words[1] = eval ? script.source() : script.sha();
+            words[2] = script.keys();
+            System.arraycopy(keysAndArguments, 0, words, 3, keysAndArguments.length);
+            return words;
+        });
+        commands.add(List.of(request), script.hasPriority());
         return request;
     }
 
-    private void complete(Request request, @Nullable Object value, @Nullable Throwable failure) {
-        inFlight.remove(request);
-        if (failure == null) {
-            request.response().complete(value);
-        } else {
-            // The wrapper keeps a library's CancellationException from marking this future as cancelled.
-            request.response()
-                    .completeExceptionally(
-                            failure instanceof CompletionException ? failure : new CompletionException(failure));
-        }
+    /** Sends commands, each a name and its arguments, with no other caller's command between them. */
+    List<Request> sendTogether(String operation, List<byte[][]> together, boolean priority) {
+        long now = time.nanoTime();
+        List<Request> requests = together.stream()
+                .map(words -> new Request(operation, now, () -> words))
+                .toList();
+        commands.add(requests, priority);
+        return requests;
+    }
+
+    Request send(String operation, byte[]... words) {
+        return sendTogether(operation, List.<byte[][]>of(words), false).get(0);
+    }
+
+    /** Makes sure that a request whose caller has stopped waiting is not sent from now on. */
+    void withdraw(Request request) {
+        var unused = commands.withdraw(request);
     }
 
     /** Waits for the response to a request. */
     @Nullable
     Object await(Request request, long deadline) throws BackendException, InterruptedException {
-        if (!time.await(request.response(), deadline)) {
-            timedOut(request);
-            throw RedisErrors.noReply(server.name(), request.operation(), true, null);
+        boolean done;
+        try {
+            done = time.await(request.response, deadline);
+        } catch (InterruptedException | RuntimeException | Error e) {
+            withdraw(request);
+            throw e;
+        }
+        if (!done) {
+            boolean unsent = commands.withdraw(request);
+            timedOut(request, unsent);
+            if (unsent) {
+                throw RedisErrors.deadlinePassed(server.name());
+            }
+            throw RedisErrors.noReply(server.name(), request.operation, true, null);
         }
         try {
-            return request.response().join();
+            return request.response.join();
         } catch (CompletionException e) {
-            BackendException failure = LibraryErrors.failed(server, request.operation(), e);
+            BackendException failure = LibraryErrors.failed(server, request.operation, e);
             if (failure.kind() == BackendException.Kind.UNCLEAR) {
                 close();
             }
@@ -220,17 +216,20 @@ final class CommandSession {
     }
 
     /** Gives up a connection that a NAT or firewall may have dropped. A short deadline alone is no sign of that. */
-    private void timedOut(Request request) {
-        if (time.nanoTime() - request.sentAt() >= operationTimeout / 2) {
+    private void timedOut(Request request, boolean unsent) {
+        if (time.nanoTime() - request.sentAt >= operationTimeout / 2) {
             retire();
+            return;
+        }
+        if (unsent) {
             return;
         }
         time.schedule(
                 () -> {
-                    if (!request.response().isDone()) {
+                    if (!request.response.isDone()) {
                         retire();
                     }
                 },
-                request.sentAt() + operationTimeout);
+                request.sentAt + operationTimeout);
     }
 }

@@ -16,7 +16,7 @@ final class Connecting {
      *
      * @param timeout in nanoseconds
      */
-    static <C extends AsyncServer.Connection> void start(
+    static <C extends LibraryConnection> void start(
             Supplier<CompletableFuture<C>> connect, CompletableFuture<C> result, TimeSource time, long timeout) {
         expire(result, time, timeout);
         time.execute(() -> {
@@ -28,14 +28,14 @@ final class Connecting {
                         connection.close();
                     }
                 });
-            } catch (RuntimeException | LinkageError e) {
+            } catch (RuntimeException | Error e) {
                 result.completeExceptionally(e);
             }
         });
     }
 
     /** Closes the connection, or makes the attempt fail if it is still under way. */
-    static void close(CompletableFuture<? extends AsyncServer.Connection> attempt) {
+    static void close(CompletableFuture<? extends LibraryConnection> attempt) {
         attempt.completeExceptionally(new ClosedChannelException());
         if (!attempt.isCompletedExceptionally()) {
             attempt.join().close();
@@ -43,7 +43,7 @@ final class Connecting {
     }
 
     /** Fails the future with a {@link TimeoutException} unless it completes within this many nanoseconds. */
-    static void expire(CompletableFuture<?> future, TimeSource time, long timeout) {
+    private static void expire(CompletableFuture<?> future, TimeSource time, long timeout) {
         TimeSource.Timer timer =
                 time.schedule(() -> future.completeExceptionally(new TimeoutException()), time.nanoTime() + timeout);
         var unused = future.whenComplete((value, failure) -> timer.cancel());

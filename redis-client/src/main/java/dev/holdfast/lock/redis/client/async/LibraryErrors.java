@@ -24,14 +24,14 @@ public final class LibraryErrors {
     }
 
     /** Translates the failure of a connection attempt. */
-    static BackendException notConnected(AsyncServer server, Throwable failure) {
+    static BackendException notConnected(PubSubServer server, Throwable failure) {
         return notConnected(server.name(), server::errorResponse, failure);
     }
 
     /**
      * Translates the failure of a connection attempt.
      *
-     * @param errorResponse the library's implementation of {@link AsyncServer#errorResponse}
+     * @param errorResponse the library's implementation of {@link PubSubServer#errorResponse}
      */
     public static BackendException notConnected(
             String server, Function<Throwable, @Nullable String> errorResponse, Throwable failure) {
@@ -53,7 +53,7 @@ public final class LibraryErrors {
     }
 
     /** Translates the failure of a command that may have been sent. */
-    static BackendException failed(AsyncServer server, String operation, Throwable failure) {
+    static BackendException failed(PubSubServer server, String operation, Throwable failure) {
         Throwable cause = unwrap(failure);
         BackendException rejected = rejected(server.name(), server::errorResponse, operation, cause);
         return rejected != null
@@ -69,6 +69,9 @@ public final class LibraryErrors {
 
     private static @Nullable BackendException rejected(
             String server, Function<Throwable, @Nullable String> errorResponse, String operation, Throwable failure) {
+        if (failure instanceof BackendException translated) {
+            return translated;
+        }
         Throwable cause = failure;
         for (int i = 0; cause != null && i < MAX_CAUSES; i++, cause = cause.getCause()) {
             if (cause instanceof LinkageError conflict) {

@@ -2,6 +2,7 @@ package dev.holdfast.lock.redis.client.jedis;
 
 import dev.holdfast.lock.redis.client.RedisEndpoint;
 import dev.holdfast.lock.redis.client.RedisErrors;
+import dev.holdfast.lock.redis.client.SerialTask;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import java.io.EOFException;
@@ -41,12 +42,15 @@ final class ConnectionFactory {
     private final RedisEndpoint endpoint;
     private final TimeSource time;
     private final Set<DeadlineSocket> sockets = ConcurrentHashMap.newKeySet();
-    private final AtomicReference<@Nullable CompletableFuture<InetAddress[]>> lookup = new AtomicReference<>();
+    private final AtomicReference<CompletableFuture<InetAddress[]>> nextLookup =
+            new AtomicReference<>(new CompletableFuture<>());
+    private final SerialTask resolver;
     private volatile boolean closed;
 
     ConnectionFactory(RedisEndpoint endpoint, TimeSource time) {
         this.endpoint = endpoint;
         this.time = time;
+        resolver = new SerialTask(time, this::lookUp);
     }
 
     /** Avoids Jedis' builder, which lacks some of these settings in older versions that a framework may impose. */
@@ -108,22 +112,17 @@ final class ConnectionFactory {
             return addresses();
         }
         // Callers share one background lookup, so an unresponsive DNS server blocks only one thread.
-        CompletableFuture<InetAddress[]> started = new CompletableFuture<>();
-        CompletableFuture<InetAddress[]> running = lookup.compareAndExchange(null, started);
-        if (running == null) {
-            running = started;
-            time.execute(() -> {
-                try {
-                    started.complete(addresses());
-                } finally {
-                    lookup.set(null);
-                }
-            });
-        }
-        if (!time.await(running, deadline)) {
+        CompletableFuture<InetAddress[]> lookup = nextLookup.get();
+        resolver.request();
+        if (!time.await(lookup, deadline)) {
             throw notSent("the host name was not resolved in time", null);
         }
-        return running.join();
+        return lookup.join();
+    }
+
+    private void lookUp() {
+        InetAddress[] found = addresses();
+        nextLookup.getAndSet(new CompletableFuture<>()).complete(found);
     }
 
     private InetAddress[] addresses() {

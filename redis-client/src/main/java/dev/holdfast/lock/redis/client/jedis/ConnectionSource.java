@@ -11,6 +11,9 @@ public interface ConnectionSource {
      */
     JedisConnection borrow(long deadline) throws BackendException, InterruptedException;
 
+    /** Like {@link #borrow}, but does not wait for a connection that a caller has, because renewals need it. */
+    JedisConnection borrowWithPriority(long deadline) throws BackendException, InterruptedException;
+
     /** Returns a connection for exclusive, possibly long use. Unlike {@link #borrow}, never reports it as new. */
     JedisConnection dedicate(long deadline) throws BackendException, InterruptedException;
 
@@ -19,12 +22,13 @@ public interface ConnectionSource {
 
     /**
      * Closes a connection that failed. It cannot be reused, because a late response would match the wrong request.
+     * May be repeated after an error.
      *
      * @param othersSuspect whether to close the idle connections too, because they may have the same fault
      */
     void discard(JedisConnection connection, boolean othersSuspect);
 
-    /** Closes a dedicated connection that is no longer needed and cannot be reused. May block to replace it. */
+    /** Closes a dedicated connection that is no longer needed and cannot be reused. */
     void retire(JedisConnection connection);
 
     /** Stops lending the connections that are open now. Does not block, and leaves an application's pool alone. */
@@ -34,12 +38,9 @@ public interface ConnectionSource {
     int window();
 
     /**
-     * Returns how many concurrent calls may each borrow a connection. Further calls share one more connection. The
-     * default leaves most of an application's pool to the application.
+     * Returns how many concurrent calls may each borrow a connection. Further calls share one more connection.
      */
-    default int exclusiveLimit() {
-        return 1;
-    }
+    int exclusiveLimit();
 
     /** Sets the listener that runs after a connection fails and before a new connection is first borrowed. */
     void onConnectionChange(Runnable listener);

@@ -1,23 +1,37 @@
 package dev.holdfast.lock.redis.client.jedis;
 
-import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The requests on one connection that have no response yet, oldest first. The newest ones may still be in the
- * connection's output buffer. This class is not thread-safe.
+ * connection's output buffer. Only {@link #anyCancelled} is thread-safe.
  */
+@SuppressWarnings("NonAtomicVolatileUpdate") // The queue's mutex guards all updates.
 final class InFlightRequests {
-    private final ArrayDeque<PipelinedRequest> requests = new ArrayDeque<>();
+    // An ArrayDeque that fails to grow on a full heap loses its elements.
+    @SuppressWarnings("JdkObsolete")
+    private final Deque<PipelinedRequest> requests = new LinkedList<>();
+
     private int bytes;
     private int flushes;
+    private volatile int cancelled;
 
     /** Adds a request that has been encoded. */
     void add(PipelinedRequest request) {
         request.flushed = false;
         requests.add(request);
+        request.inFlight = true;
         bytes += request.encodedSize;
+        cancelled += request.cancelled ? 1 : 0;
+    }
+
+    /** Marks a request, which need not be in flight, as cancelled. */
+    void cancel(PipelinedRequest request) {
+        cancelled += request.inFlight && !request.cancelled ? 1 : 0;
+        request.cancelled = true;
     }
 
     /** Records that the output buffer has been flushed after the newest request. */
@@ -40,8 +54,12 @@ final class InFlightRequests {
         return bytes;
     }
 
+    boolean anyCancelled() {
+        return cancelled > 0;
+    }
+
     boolean allCancelled() {
-        return requests.stream().allMatch(request -> request.cancelled);
+        return cancelled == requests.size();
     }
 
     @Nullable
@@ -53,6 +71,8 @@ final class InFlightRequests {
     PipelinedRequest removeOldest() {
         PipelinedRequest request = requests.poll();
         if (request != null) {
+            request.inFlight = false;
+            cancelled -= request.cancelled ? 1 : 0;
             bytes -= request.encodedSize;
             flushes -= request.flushed ? 1 : 0;
         }
@@ -61,9 +81,9 @@ final class InFlightRequests {
 
     List<PipelinedRequest> removeAll() {
         List<PipelinedRequest> all = List.copyOf(requests);
-        requests.clear();
-        bytes = 0;
-        flushes = 0;
+        while (!requests.isEmpty()) {
+            removeOldest();
+        }
         return all;
     }
 }

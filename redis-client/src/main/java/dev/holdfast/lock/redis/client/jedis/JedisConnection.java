@@ -21,6 +21,7 @@ public final class JedisConnection {
     private final boolean borrowed;
     private final Set<RedisScript> sentScripts;
     private long lastUsed;
+    private boolean hasPermit;
 
     /**
      * Wraps a connection.
@@ -104,6 +105,13 @@ public final class JedisConnection {
 
     boolean isBorrowed() {
         return borrowed;
+    }
+
+    /** Records whether the connection counts toward its pool's size, and returns the previous state. */
+    boolean setPermit(boolean counted) {
+        boolean previous = hasPermit;
+        hasPermit = counted;
+        return previous;
     }
 
     long lastUsed() {

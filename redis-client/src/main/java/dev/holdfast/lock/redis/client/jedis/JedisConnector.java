@@ -4,6 +4,7 @@ import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
 import dev.holdfast.lock.redis.client.ServerInfo;
+import dev.holdfast.lock.redis.client.async.Subscriber;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
@@ -23,7 +24,8 @@ import redis.clients.jedis.exceptions.JedisNoScriptException;
 
 /**
  * Implements {@link NodeConnector} with Jedis. While there are few concurrent calls, each borrows a connection and uses
- * it on the caller's thread, which has the lowest latency. Further calls share a {@link PooledPipeline}.
+ * it on the caller's thread, which has the lowest latency. Further calls share a {@link PooledPipeline}, which
+ * does not depend on any caller's thread, so a renewal always has a connection.
  */
 public final class JedisConnector implements NodeConnector {
     /** The number of retries after a connection-specific error. An application's pool may hold several bad ones. */
@@ -32,7 +34,7 @@ public final class JedisConnector implements NodeConnector {
     private final ConnectionSource source;
     private final TimeSource time;
     private final long operationTimeout;
-    private final JedisSubscriber subscriber;
+    private final Subscriber subscriber;
     private final PooledPipeline sharedPipeline;
     private final AtomicInteger runningScripts = new AtomicInteger();
 
@@ -45,7 +47,7 @@ public final class JedisConnector implements NodeConnector {
         this.source = source;
         this.time = time;
         this.operationTimeout = operationTimeout;
-        subscriber = new JedisSubscriber(source, time, operationTimeout);
+        subscriber = new Subscriber(new JedisPubSubServer(source, time, operationTimeout), time, operationTimeout);
         sharedPipeline = newPipeline();
     }
 
@@ -80,7 +82,7 @@ public final class JedisConnector implements NodeConnector {
 
     private Reply runExclusively(RedisScript script, long deadline, byte[][] keysAndArguments)
             throws BackendException, InterruptedException {
-        return call(script.toString(), deadline, source::borrow, connection -> {
+        return call(script.toString(), deadline, checkout(script.hasPriority()), connection -> {
             try {
                 return evaluate(connection, script, connection.firstUse(script), keysAndArguments);
             } catch (JedisNoScriptException e) {
@@ -88,6 +90,10 @@ public final class JedisConnector implements NodeConnector {
                 return evaluate(connection, script, true, keysAndArguments);
             }
         });
+    }
+
+    private Checkout checkout(boolean priority) {
+        return priority ? source::borrowWithPriority : source::borrow;
     }
 
     private Reply evaluate(JedisConnection connection, RedisScript script, boolean withSource, byte[][] arguments) {
@@ -153,9 +159,9 @@ public final class JedisConnector implements NodeConnector {
     }
 
     @Override
-    public List<?> exchange(String operation, List<byte[][]> commands, long deadline)
+    public List<?> exchange(String operation, List<byte[][]> commands, boolean priority, long deadline)
             throws BackendException, InterruptedException {
-        return call(operation, deadline, source::borrow, connection -> {
+        return call(operation, deadline, checkout(priority), connection -> {
             for (byte[][] words : commands) {
                 connection.jedis().sendCommand(() -> words[0], Arrays.copyOfRange(words, 1, words.length));
             }
@@ -260,9 +266,9 @@ public final class JedisConnector implements NodeConnector {
 
     @Override
     public void close() {
-        subscriber.stop();
+        subscriber.close();
         sharedPipeline.close();
         source.close();
-        subscriber.awaitTermination();
+        
     }
 }

@@ -1,5 +1,6 @@
 package dev.holdfast.lock.redis.client.jedis;
 
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.RedisEndpoint;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.spi.BackendException;
@@ -9,7 +10,6 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -31,7 +31,7 @@ public final class OwnConnectionPool implements ConnectionSource {
     /** Rises when a connection is closed by the server or falls silent. Older connections are then dropped too. */
     private final AtomicInteger generation = new AtomicInteger();
 
-    private final AtomicBoolean evictionScheduled = new AtomicBoolean();
+    private final Alarm eviction;
     private volatile Runnable changeListener = () -> {};
     private volatile boolean closed;
 
@@ -41,10 +41,21 @@ public final class OwnConnectionPool implements ConnectionSource {
         this.time = time;
         factory = new ConnectionFactory(endpoint, time);
         permits = new Semaphore(endpoint.poolSize());
+        eviction = new Alarm(time, this::evictIdle);
     }
 
     @Override
     public JedisConnection borrow(long deadline) throws BackendException, InterruptedException {
+        return borrow(deadline, false);
+    }
+
+    /** Exceeds the pool's size if necessary. Only callers that wait for replicas or follow ASK can exhaust the pool. */
+    @Override
+    public JedisConnection borrowWithPriority(long deadline) throws BackendException, InterruptedException {
+        return borrow(deadline, true);
+    }
+
+    private JedisConnection borrow(long deadline, boolean priority) throws BackendException, InterruptedException {
         long now = time.nanoTime();
         if (closed) {
             throw RedisErrors.closed(server());
@@ -53,7 +64,8 @@ public final class OwnConnectionPool implements ConnectionSource {
             throw RedisErrors.deadlinePassed(server());
         }
         // The timed method throws on an interrupted thread even if a permit is free, so the untimed one goes first.
-        if (!permits.tryAcquire() && !permits.tryAcquire(deadline - now, TimeUnit.NANOSECONDS)) {
+        boolean counted = permits.tryAcquire() || (!priority && permits.tryAcquire(deadline - now, TimeUnit.NANOSECONDS));
+        if (!counted && !priority) {
             throw RedisErrors.notSent(
                     server(),
                     "all " + endpoint.poolSize() + " connections were in use until the deadline (option "
@@ -61,9 +73,13 @@ public final class OwnConnectionPool implements ConnectionSource {
                     null);
         }
         try {
-            return reuseOrOpen(now, deadline);
+            JedisConnection connection = reuseOrOpen(now, deadline);
+            connection.setPermit(counted);
+            return connection;
         } catch (BackendException | InterruptedException | RuntimeException | Error e) {
-            permits.release();
+            if (counted) {
+                permits.release();
+            }
             throw e;
         }
     }
@@ -80,7 +96,12 @@ public final class OwnConnectionPool implements ConnectionSource {
             factory.destroy(socket(connection));
         }
         JedisConnection opened = open(deadline, true);
-        changeListener.run();
+        try {
+            changeListener.run();
+        } catch (RuntimeException | Error e) {
+            factory.destroy(socket(opened));
+            throw e;
+        }
         return opened;
     }
 
@@ -105,21 +126,30 @@ public final class OwnConnectionPool implements ConnectionSource {
             return;
         }
         connection.markUsed(time.nanoTime());
-        idle.addFirst(connection);
-        permits.release();
+        boolean counted = connection.setPermit(false);
+        try {
+            idle.addFirst(connection);
+        } finally {
+            if (counted) {
+                permits.release();
+            }
+        }
         if (closed) {
             close();
-        } else if (!evictionScheduled.get() && evictionScheduled.compareAndSet(false, true)) {
-            scheduleEviction();
+        } else if (idle.peekLast() != connection) {
+            eviction.setAt(connection.lastUsed() + IDLE_TIMEOUT);
         }
     }
 
     @Override
     public void discard(JedisConnection connection, boolean othersSuspect) {
-        factory.destroy(socket(connection));
-        failed(othersSuspect);
-        if (connection.isBorrowed()) {
-            permits.release();
+        try {
+            factory.destroy(socket(connection));
+            failed(othersSuspect);
+        } finally {
+            if (connection.setPermit(false)) {
+                permits.release();
+            }
         }
     }
 
@@ -147,10 +177,6 @@ public final class OwnConnectionPool implements ConnectionSource {
         }
     }
 
-    private void scheduleEviction() {
-        time.schedule(this::evictIdle, time.nanoTime() + IDLE_TIMEOUT);
-    }
-
     private void evictIdle() {
         long now = time.nanoTime();
         while (idle.size() > 1) {
@@ -164,10 +190,8 @@ public final class OwnConnectionPool implements ConnectionSource {
             }
             retire(oldest);
         }
-        if (idle.size() > 1 && !closed) {
-            scheduleEviction();
-        } else {
-            evictionScheduled.set(false);
+        if (idle.size() > 1) {
+            eviction.setIn(IDLE_TIMEOUT);
         }
     }
 
@@ -194,6 +218,7 @@ public final class OwnConnectionPool implements ConnectionSource {
     @Override
     public void close() {
         closed = true;
+        eviction.close();
         for (JedisConnection connection; (connection = idle.pollFirst()) != null; ) {
             retire(connection);
         }

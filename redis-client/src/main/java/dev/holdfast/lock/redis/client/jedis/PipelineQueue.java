@@ -1,15 +1,16 @@
 package dev.holdfast.lock.redis.client.jedis;
 
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.RedisErrors;
+import dev.holdfast.lock.redis.client.SerialTask;
+import dev.holdfast.lock.redis.client.VirtualThreads;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest.State;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
@@ -18,7 +19,9 @@ import redis.clients.jedis.exceptions.JedisNoScriptException;
 /**
  * The queued and in-flight requests of a pipelined connection. The submitting thread writes to the socket, but only as
  * many bytes as fit into the send buffer, so that no write blocks. Under load, requests collect in the output buffer
- * and share one write. This class is thread-safe, and runs callbacks outside its lock.
+ * and share one write. {@linkplain VirtualThreads Virtual threads} only queue their requests.
+ *
+ * <p>This class is thread-safe, and runs callbacks outside its mutex.
  */
 final class PipelineQueue {
     /** While this many writes await responses, new requests stay in the output buffer until one of them completes. */
@@ -41,15 +44,17 @@ final class PipelineQueue {
     private final int window;
     private final long responseTimeout;
     private final TimeSource time;
-    private final ReentrantLock lock = new ReentrantLock();
+    private final Mutex mutex = new Mutex();
+    private final SerialTask backgroundWriter;
+    private final Alarm flushAlarm;
+    private final Alarm timeoutAlarm;
 
-    // Guarded by the lock.
-    private final ArrayDeque<PipelinedRequest> queued = new ArrayDeque<>();
+    // Guarded by the mutex.
+    private final UnsentRequests queued = new UnsentRequests();
     private final InFlightRequests inFlight = new InFlightRequests();
     private volatile @Nullable JedisConnection connection;
     private CompletableFuture<Void> demand = new CompletableFuture<>();
-    private boolean timeoutScheduled;
-    private boolean flushScheduled;
+    
     /** Whether the connection takes no new requests, and ends after the last response. */
     private boolean draining;
 
@@ -64,33 +69,39 @@ final class PipelineQueue {
         this.window = window;
         this.responseTimeout = responseTimeout;
         this.time = time;
+        backgroundWriter = new SerialTask(time, () -> mutex.run(this::write));
+        flushAlarm = new Alarm(time, () -> mutex.run(() -> write(true)));
+        timeoutAlarm = new Alarm(time, () -> mutex.run(this::checkTimeout));
     }
 
     /** Adds requests at the head or the tail, keeping their order. They fail at once if the queue is closed. */
     void add(List<PipelinedRequest> requests, boolean atHead) {
-        lock.lock();
+        boolean accepted;
+        boolean deferred;
+        mutex.lock();
         try {
-            if (!closed) {
-                if (atHead) {
-                    for (int i = requests.size() - 1; i >= 0; i--) {
-                        queued.addFirst(requests.get(i));
-                    }
-                } else {
-                    queued.addAll(requests);
-                }
+            accepted = !closed;
+            deferred = connection != null && VirtualThreads.isCurrent();
+            if (accepted) {
+                queued.add(requests, atHead);
+            }
+            if (!deferred) {
                 write();
-                return;
             }
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
-        fail(requests, RedisErrors.closed(server));
+        if (!accepted) {
+            fail(requests, RedisErrors.closed(server));
+        } else if (deferred) {
+            backgroundWriter.request();
+        }
     }
 
     void cancel(PipelinedRequest request) {
         if (request.state != State.RESPONDED) {
-            locked(() -> {
-                request.cancelled = true;
+            mutex.run(() -> {
+                inFlight.cancel(request);
                 if (request.state == State.QUEUED && queued.remove(request)) {
                     request.state = State.DROPPED;
                 }
@@ -99,7 +110,12 @@ final class PipelineQueue {
     }
 
     boolean hasQueued() {
-        return get(() -> !queued.isEmpty());
+        return mutex.get(() -> !queued.isEmpty());
+    }
+
+    /** Returns whether a request is in flight whose caller has stopped waiting. */
+    boolean hasAbandoned() {
+        return inFlight.anyCancelled();
     }
 
     boolean isAttached() {
@@ -107,7 +123,7 @@ final class PipelineQueue {
     }
 
     boolean isResponsive(long maxWaitNanos) {
-        return get(() -> {
+        return mutex.get(() -> {
             PipelinedRequest oldest = inFlight.oldest();
             return connection != null && (oldest == null || time.nanoTime() - oldest.sentAt < maxWaitNanos);
         });
@@ -115,7 +131,7 @@ final class PipelineQueue {
 
     /** Returns a future that is complete while a request waits for a connection, or once the queue is closed. */
     CompletableFuture<Void> demand() {
-        return get(() -> {
+        return mutex.get(() -> {
             if (demand.isDone() && queued.isEmpty() && !closed) {
                 demand = new CompletableFuture<>();
             }
@@ -123,9 +139,9 @@ final class PipelineQueue {
         });
     }
 
-    /** Starts writing to a new connection, or aborts the connection if the queue is closed. */
+    /** Starts writing to a new connection, or aborts it if the queue is closed. The previous one must be detached. */
     void attach(JedisConnection opened) {
-        locked(() -> {
+        mutex.run(() -> {
             connection = opened;
             draining = false;
             conflict = null;
@@ -139,7 +155,10 @@ final class PipelineQueue {
 
     /** Stops using the connection and returns true if it is intact and no request is left. */
     boolean releaseIfIdle() {
-        return get(() -> {
+        return mutex.get(() -> {
+            if (!queued.isEmpty()) {
+                write();
+            }
             boolean idle = connection != null && inFlight.oldest() == null;
             if (idle) {
                 connection = null;
@@ -151,7 +170,7 @@ final class PipelineQueue {
     /** Drops the connection and fails its in-flight requests, whose outcome is unknown. */
     void detach(@Nullable JedisException cause) {
         boolean timeout = abortConnection() == End.SILENT;
-        List<PipelinedRequest> lost = get(inFlight::removeAll);
+        List<PipelinedRequest> lost = mutex.get(inFlight::removeAll);
         LinkageError error = conflict;
         for (PipelinedRequest request : lost) {
             request.complete(
@@ -171,20 +190,20 @@ final class PipelineQueue {
     /** Removes the request that a response belongs to; returns null if there is none. */
     @Nullable
     PipelinedRequest takeOldest() {
-        lock.lock();
+        mutex.lock();
         try {
             PipelinedRequest request = inFlight.removeOldest();
             write();
             return request;
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
     }
 
     /** Handles an error response, and returns false if it belongs to no request. Resends an uncached script. */
     boolean rejectOldest(JedisDataException error) {
         PipelinedRequest request;
-        lock.lock();
+        mutex.lock();
         try {
             request = inFlight.removeOldest();
             if (request == null) {
@@ -192,7 +211,7 @@ final class PipelineQueue {
             }
             if (error instanceof JedisNoScriptException && !request.withSource && !request.cancelled && !closed) {
                 request.withSource = true;
-                queued.addFirst(request);
+                queued.add(List.of(request), true);
                 write();
                 return true;
             }
@@ -200,7 +219,7 @@ final class PipelineQueue {
             draining |= RedisErrors.isConnectionSpecific(error);
             write();
         } finally {
-            lock.unlock();
+            mutex.unlock();
         }
         String message = String.valueOf(error.getMessage());
         fail(List.of(request), RedisErrors.errorReply(server, request.toString(), message, error));
@@ -209,12 +228,12 @@ final class PipelineQueue {
 
     /** Fails the requests that have not been sent. */
     void failQueued(BackendException failure) {
-        fail(get(this::removeQueued), failure);
+        fail(mutex.get(queued::removeAll), failure);
     }
 
     /** Aborts the connection if it has not ended yet, and returns why it has ended. */
     End abortConnection() {
-        return get(() -> {
+        return mutex.get(() -> {
             abort(End.FAILED);
             return end;
         });
@@ -222,7 +241,11 @@ final class PipelineQueue {
 
     /** Aborts the connection if responses are outstanding and no caller waits for any of them. */
     void abortIfAbandoned() {
-        locked(() -> {
+        if (VirtualThreads.isCurrent()) {
+            time.execute(this::abortIfAbandoned);
+            return;
+        }
+        mutex.run(() -> {
             PipelinedRequest oldest = inFlight.oldest();
             if (oldest != null && inFlight.allCancelled()) {
                 abort(time.nanoTime() - oldest.sentAt >= responseTimeout / 2 ? End.SILENT : End.ABANDONED);
@@ -231,8 +254,10 @@ final class PipelineQueue {
     }
 
     void close() {
-        locked(() -> {
+        mutex.run(() -> {
             closed = true;
+            flushAlarm.close();
+            timeoutAlarm.close();
             demand.complete(null);
             write(true);
             abort(End.ABANDONED);
@@ -256,60 +281,56 @@ final class PipelineQueue {
             return;
         }
         try {
-            while (!queued.isEmpty() && inFlight.bytes() < window && !draining && !closed) {
-                PipelinedRequest request = queued.remove();
-                request.sentAt = time.nanoTime();
-                request.state = State.SENT;
-                try {
-                    target.jedis().sendCommand(request.encode(target));
-                } finally {
-                    inFlight.add(request);
-                }
-            }
-            if (inFlight.needsFlush()) {
-                flush(target, flushNow);
-            }
+            encodeQueued(target, flushNow);
         } catch (JedisException e) {
             // The reader thread fails too, and replaces the connection.
             abort(End.FAILED);
         } catch (LinkageError e) {
             recordConflict(e);
             abort(End.FAILED);
+        } catch (RuntimeException | Error e) {
+            // After half a request, or an unrecorded one, responses would match the wrong requests.
+            abort(End.FAILED);
+            throw e;
         }
+        if (inFlight.needsFlush()) {
+            flushAlarm.setIn(MAX_FLUSH_DELAY);
+        }
+        setTimeoutAlarm();
     }
 
-    private void flush(JedisConnection target, boolean now) {
-        if (now || inFlight.flushes() < MAX_FLUSHES) {
+    private void encodeQueued(JedisConnection target, boolean flushNow) {
+        boolean urgent = flushNow;
+        while (!queued.isEmpty() && inFlight.bytes() < window && !draining && !closed) {
+            PipelinedRequest request = queued.removeNext();
+            request.sentAt = time.nanoTime();
+            request.state = State.SENT;
+            urgent |= request.hasPriority();
+            try {
+                target.jedis().sendCommand(request.encode(target));
+            } finally {
+                inFlight.add(request);
+            }
+        }
+        if (inFlight.needsFlush() && (urgent || inFlight.flushes() < MAX_FLUSHES)) {
             target.flush();
             inFlight.flushed();
-            scheduleTimeout();
-        } else if (!flushScheduled) {
-            flushScheduled = true;
-            time.schedule(() -> locked(this::flushDelayed), time.nanoTime() + MAX_FLUSH_DELAY);
         }
     }
 
-    private void flushDelayed() {
-        flushScheduled = false;
-        write(true);
-    }
-
-    private void scheduleTimeout() {
+    private void setTimeoutAlarm() {
         PipelinedRequest oldest = inFlight.oldest();
-        if (!timeoutScheduled && oldest != null) {
-            timeoutScheduled = true;
-            time.schedule(() -> locked(this::checkTimeout), oldest.sentAt + responseTimeout);
+        if (oldest != null && connection != null) {
+            timeoutAlarm.setAt(oldest.sentAt + responseTimeout);
         }
     }
 
     private void checkTimeout() {
-        timeoutScheduled = false;
         PipelinedRequest oldest = inFlight.oldest();
         if (oldest != null && time.nanoTime() - oldest.sentAt >= responseTimeout) {
             abort(End.SILENT);
-        } else {
-            scheduleTimeout();
         }
+        setTimeoutAlarm();
     }
 
     private void abort(End reason) {
@@ -321,31 +342,7 @@ final class PipelineQueue {
         }
     }
 
-    private List<PipelinedRequest> removeQueued() {
-        List<PipelinedRequest> all = List.copyOf(queued);
-        queued.clear();
-        return all;
-    }
-
     private static void fail(List<PipelinedRequest> requests, BackendException failure) {
         requests.forEach(request -> request.complete(State.NO_EFFECT, null, failure));
-    }
-
-    private void locked(Runnable action) {
-        lock.lock();
-        try {
-            action.run();
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    private <T> T get(Supplier<T> action) {
-        lock.lock();
-        try {
-            return action.get();
-        } finally {
-            lock.unlock();
-        }
     }
 }

@@ -10,14 +10,15 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
  * A connection that many threads send requests on without waiting for responses, and that reconnects by itself.
  *
- * <p>Requests reach the server in the order in which they are submitted. One thread connects, reads the responses and
+ * <p>Requests reach the server in the order in which they are submitted, except for those with priority.
+ * One thread connects, reads the responses and
  * runs the callbacks, so the numbers of threads and connections do not depend on the number of callers. A connection
  * that fails or exceeds the response timeout is replaced, and its requests end with an unknown outcome.
  *
@@ -25,6 +26,8 @@ import redis.clients.jedis.exceptions.JedisException;
  */
 public final class PipelinedConnection {
     private static final Backoff RECONNECT = new Backoff(Duration.ofMillis(10), Duration.ofSeconds(1));
+
+    private static final long PAUSE_AFTER_ERROR = Duration.ofMillis(50).toNanos();
 
     /** An idle connection blocks in a read. {@link PipelineQueue} enforces the response timeout. */
     private static final long READ_TIMEOUT = Duration.ofHours(1).toNanos();
@@ -45,7 +48,7 @@ public final class PipelinedConnection {
         ServerInfo readInfo() throws BackendException;
     }
 
-    /** Receives connection events, in order, on the reader thread. */
+    /** Is told of each new connection, on the reader thread. */
     public interface Listener {
         /**
          * Prepares a new connection. No request is written to it before this method returns.
@@ -54,11 +57,7 @@ public final class PipelinedConnection {
          */
         void connected(Handshake handshake) throws BackendException;
 
-        /** Reports that an established connection has ended. */
-        default void disconnected() {}
-
-        /** Reports a failed connection attempt. All queued requests have failed with it. */
-        default void connectFailed(BackendException failure) {}
+        
     }
 
     private final ConnectionSource source;
@@ -73,25 +72,22 @@ public final class PipelinedConnection {
     private volatile @Nullable BackendException connectFailure;
     /** The failed connections since the last successful response. Only the reader thread uses it. */
     private int failures;
+    /** The connection, until the queue and the source have both given it up. Only the reader thread uses it. */
+    private @Nullable JedisConnection current;
 
-    /**
-     * Creates a connection that is not started yet.
-     *
-     * @param onMessage receives the channel and the text of each pub/sub message; null if the connection never subscribes
-     */
+    /** Creates a connection that is not started yet. */
     public PipelinedConnection(
             String threadName,
             ConnectionSource source,
             TimeSource time,
             Timeouts timeouts,
-            Listener listener,
-            @Nullable BiConsumer<String, String> onMessage) {
+            Listener listener) {
         this.source = source;
         this.time = time;
         this.timeouts = timeouts;
         this.listener = listener;
         this.queue = new PipelineQueue(source.server(), source.window(), timeouts.response(), time);
-        this.responses = new ResponseReader(queue, onMessage);
+        this.responses = new ResponseReader(queue, null);
         this.reader = new Thread(null, this::run, threadName, 0, false);
     }
 
@@ -162,21 +158,37 @@ public final class PipelinedConnection {
 
     private void run() {
         while (!stopped.isDone()) {
-            JedisConnection connection = connect();
-            firstAttempt.complete(null);
-            if (connection != null) {
-                readUntilFailure(connection);
-                if (stopped.isDone()) {
-                    source.retire(connection);
-                    return;
-                }
-                source.discard(connection, true);
-                listener.disconnected();
-            }
-            if (failures++ > 0 || connection == null) {
-                pause();
+            try {
+                serveOneConnection();
+            } catch (RuntimeException | Error e) {
+                // Only stop() ends this thread. The heap may be full, so this pause allocates nothing.
+                LockSupport.parkNanos(PAUSE_AFTER_ERROR);
             }
         }
+    }
+
+    private void serveOneConnection() {
+        if (current != null) {
+            drop(current, null);
+        }
+        JedisConnection connection = connect();
+        firstAttempt.complete(null);
+        if (connection != null) {
+            drop(connection, readUntilFailure(connection));
+        }
+        if (failures++ > 0 || connection == null) {
+            pause();
+        }
+    }
+
+    private void drop(JedisConnection connection, @Nullable JedisException cause) {
+        queue.detach(cause);
+        if (stopped.isDone()) {
+            source.retire(connection);
+        } else {
+            source.discard(connection, true);
+        }
+        current = null;
     }
 
     /** Waits for the backoff delay, or only for the shortest delay if a request is waiting. */
@@ -195,6 +207,7 @@ public final class PipelinedConnection {
         BackendException failure;
         try {
             JedisConnection connection = source.dedicate(deadline);
+            current = connection;
             handshake(connection, deadline);
             connectFailure = null;
             queue.attach(connection);
@@ -208,7 +221,7 @@ public final class PipelinedConnection {
         }
         connectFailure = failure;
         queue.failQueued(failure);
-        listener.connectFailed(failure);
+        
         return null;
     }
 
@@ -226,13 +239,13 @@ public final class PipelinedConnection {
         } finally {
             if (!accepted) {
                 source.discard(connection, false);
+                current = null;
             }
         }
     }
 
-    /** Dispatches responses until the connection fails. */
-    private void readUntilFailure(JedisConnection connection) {
-        JedisException cause = null;
+    /** Dispatches responses until the connection fails, and returns the cause if there is one. */
+    private @Nullable JedisException readUntilFailure(JedisConnection connection) {
         try {
             Received received;
             do {
@@ -242,10 +255,10 @@ public final class PipelinedConnection {
                 }
             } while (received != Received.UNEXPECTED && !stopped.isDone());
         } catch (JedisException e) {
-            cause = e;
+            return e;
         } catch (LinkageError e) {
             queue.recordConflict(e);
         }
-        queue.detach(cause);
+        return null;
     }
 }

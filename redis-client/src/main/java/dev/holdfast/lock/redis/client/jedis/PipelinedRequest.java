@@ -2,7 +2,6 @@ package dev.holdfast.lock.redis.client.jedis;
 
 import dev.holdfast.lock.redis.client.RedisScript;
 import dev.holdfast.lock.spi.BackendException;
-import java.nio.charset.StandardCharsets;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.CommandArguments;
@@ -39,11 +38,12 @@ public final class PipelinedRequest {
 
     volatile State state = State.QUEUED;
 
-    // Guarded by the connection's lock.
+    // Guarded by the queue's mutex.
     long sentAt;
     int encodedSize;
     boolean withSource;
     boolean cancelled;
+    boolean inFlight;
     /** Whether the output buffer was flushed directly after this request. */
     boolean flushed;
 
@@ -71,13 +71,8 @@ public final class PipelinedRequest {
         return new PipelinedRequest(null, Command.INFO, PipelinedRequest::noArguments, callback);
     }
 
-    static PipelinedRequest ping() {
-        return new PipelinedRequest(null, Command.PING, PipelinedRequest::noArguments, ResponseHandler.NONE);
-    }
-
-    static PipelinedRequest forChannel(Command command, String channel, ResponseHandler callback) {
-        return new PipelinedRequest(
-                null, command, () -> new byte[][] {channel.getBytes(StandardCharsets.UTF_8)}, callback);
+    static PipelinedRequest command(Command command, byte[][] arguments, ResponseHandler callback) {
+        return new PipelinedRequest(null, command, () -> arguments, callback);
     }
 
     private static byte[][] noArguments() {
@@ -88,6 +83,10 @@ public final class PipelinedRequest {
     public boolean mayHaveRun() {
         State now = state;
         return now != State.QUEUED && now != State.DROPPED && now != State.NO_EFFECT;
+    }
+
+    boolean hasPriority() {
+        return script != null && script.hasPriority();
     }
 
     /** Returns whether the request was cancelled before it was sent. */

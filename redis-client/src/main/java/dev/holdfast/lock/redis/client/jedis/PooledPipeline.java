@@ -4,6 +4,7 @@ import dev.holdfast.lock.redis.client.RedisConnector.Outcome;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.SerialTask;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
@@ -12,8 +13,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -32,8 +31,9 @@ final class PooledPipeline {
     private final Runnable onSilence;
     private final PipelineQueue queue;
     private final ResponseReader reader;
-    private final AtomicBoolean workerRunning = new AtomicBoolean();
-    private final AtomicInteger abandonedCalls = new AtomicInteger();
+    private final SerialTask worker;
+    /** The connection, until the queue and the source have both given it up. Only the worker uses this field. */
+    private @Nullable JedisConnection borrowed;
 
     /**
      * Creates an idle pipeline.
@@ -48,6 +48,7 @@ final class PooledPipeline {
         this.onSilence = onSilence;
         queue = new PipelineQueue(source.server(), source.window(), operationTimeout, time);
         reader = new ResponseReader(queue, null);
+        worker = new SerialTask(time, this::work);
     }
 
     /**
@@ -55,7 +56,7 @@ final class PooledPipeline {
      * overtake it.
      */
     boolean hasAbandonedRequests() {
-        return abandonedCalls.get() > 0;
+        return queue.hasAbandoned();
     }
 
     /** Runs a script once for each call, and returns the outcomes in call order by the deadline. */
@@ -70,18 +71,16 @@ final class PooledPipeline {
             all.add(call);
             requests.add(call.request);
         }
-        queue.add(requests, false);
-        if (!workerRunning.get() && workerRunning.compareAndSet(false, true)) {
-            time.execute(this::work);
-        }
         try {
+            queue.add(requests, false);
+            worker.request();
             // Responses arrive in order, so waiting for the last one first needs only one wake-up.
             for (int i = all.size() - 1; i >= 0; i--) {
                 if (!time.await(all.get(i).outcome, deadline)) {
                     return timedOut(script, all);
                 }
             }
-        } catch (InterruptedException e) {
+        } catch (InterruptedException | RuntimeException | Error e) {
             all.forEach(Call::abandon);
             throw e;
         }
@@ -113,19 +112,22 @@ final class PooledPipeline {
     }
 
     private void work() {
-        do {
+        if (borrowed != null) {
+            // An error, such as a full heap, ended the previous run. Its requests must not get the next responses.
+            discard(borrowed, null);
+        }
+        while (borrowed == null && queue.hasQueued()) {
             try {
-                serve(source.borrow(time.nanoTime() + operationTimeout));
+                borrowed = source.borrowWithPriority(time.nanoTime() + operationTimeout);
+                serve(borrowed);
             } catch (BackendException e) {
                 queue.failQueued(e);
-            } catch (InterruptedException | RuntimeException e) {
-                queue.failQueued(RedisErrors.notSent(source.server(), "cannot borrow a connection: " + e, e));
             } catch (LinkageError e) {
                 queue.failQueued(RedisErrors.versionConflict(e));
-            } finally {
-                workerRunning.set(false);
+            } catch (InterruptedException | RuntimeException | Error e) {
+                queue.failQueued(RedisErrors.notSent(source.server(), "the pipelined connection failed: " + e, e));
             }
-        } while (queue.hasQueued() && workerRunning.compareAndSet(false, true));
+        }
     }
 
     /** Dispatches responses until no request is left or the connection fails, and returns it to the source. */
@@ -145,6 +147,7 @@ final class PooledPipeline {
             queue.recordConflict(e);
         } finally {
             if (reusable) {
+                borrowed = null;
                 source.giveBack(connection);
             } else {
                 discard(connection, cause);
@@ -163,6 +166,7 @@ final class PooledPipeline {
         } finally {
             queue.detach(cause);
         }
+        borrowed = null;
     }
 
     /** One script call. */
@@ -179,13 +183,9 @@ final class PooledPipeline {
             outcome.complete(new Outcome(reply, failure));
         }
 
-        /** Makes sure that the request is not sent from now on, and counts it until its response if it was sent. */
+        /** Makes sure that the request is not sent from now on. */
         void abandon() {
             queue.cancel(request);
-            if (!outcome.isDone() && !request.wasDropped()) {
-                abandonedCalls.incrementAndGet();
-                var unused = outcome.thenRun(abandonedCalls::decrementAndGet);
-            }
         }
     }
 }

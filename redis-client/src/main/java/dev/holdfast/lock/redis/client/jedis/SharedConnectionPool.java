@@ -2,6 +2,7 @@ package dev.holdfast.lock.redis.client.jedis;
 
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.VirtualThreads;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
@@ -15,6 +16,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.apache.commons.pool2.impl.GenericObjectPool;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +28,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
  * Borrows connections from a pool of an application's Jedis client, which stays open. A pool connects and validates
- * with the client's own timeouts, so all calls that may do either run in the background.
+ * with the client's own timeouts, so all calls that may do either run in the background. A loan stays recorded until the
+ * pool gets it back, so that a background task that is lost does not shrink the pool for good.
  */
 public final class SharedConnectionPool implements ConnectionSource {
     /** The server's default name in messages. */
@@ -39,7 +42,7 @@ public final class SharedConnectionPool implements ConnectionSource {
     private final Runnable onClose;
     private final String server;
     private final TimeSource time;
-    /** The connections in use. The thread that removes a loan is the one that ends it. */
+    /** The connections that are out of the pool. The thread that removes a loan is the one that ends it. */
     private final Map<Connection, Loan<?>> loans = new ConcurrentHashMap<>();
     /** Has an entry for each connection that has been borrowed before, and has therefore been reported as new. */
     private final Map<Connection, Set<RedisScript>> sentScripts = Collections.synchronizedMap(new WeakHashMap<>());
@@ -80,22 +83,34 @@ public final class SharedConnectionPool implements ConnectionSource {
         return () -> pool;
     }
 
+    private enum LoanState {
+        IN_USE,
+        REUSABLE,
+        BROKEN
+    }
+
     /** A borrowed object and its pool. */
-    private record Loan<T>(GenericObjectPool<T> pool, T object) {
-        static <T> Loan<T> take(GenericObjectPool<T> pool, long timeoutNanos) throws Exception {
-            return new Loan<>(pool, pool.borrowObject(Duration.ofNanos(Math.max(1, timeoutNanos))));
+    private static final class Loan<T> {
+        private final GenericObjectPool<T> pool;
+        private final T object;
+        private final AtomicReference<LoanState> state = new AtomicReference<>(LoanState.IN_USE);
+
+        /** Borrows an object. The loan is allocated first, so that a full heap cannot strand the object. */
+        Loan(GenericObjectPool<T> pool, long timeoutNanos) throws Exception {
+            this.pool = pool;
+            object = pool.borrowObject(Duration.ofNanos(Math.max(1, timeoutNanos)));
         }
 
         Connection connection() {
             return object instanceof Jedis jedis ? jedis.getConnection() : (Connection) object;
         }
 
-        void giveBack() {
-            pool.returnObject(object);
-        }
-
-        /** Can block, because the pool may open a replacement immediately. */
-        void invalidate() {
+        /** Can block, because the pool may validate the object or open a replacement. */
+        void end() {
+            if (state.get() != LoanState.BROKEN) {
+                pool.returnObject(object);
+                return;
+            }
             try {
                 pool.invalidateObject(object);
             } catch (Exception e) {
@@ -106,60 +121,64 @@ public final class SharedConnectionPool implements ConnectionSource {
 
     @Override
     public JedisConnection borrow(long deadline) throws BackendException, InterruptedException {
-        Connection connection = take(deadline);
-        Set<RedisScript> scripts = sentScripts.get(connection);
-        // Jedis reopens the socket of a disconnected connection at the next command.
-        if (scripts == null || !connection.isConnected()) {
-            scripts = new HashSet<>();
-            sentScripts.put(connection, scripts);
-            changeListener.run();
-        }
-        return new JedisConnection(connection, null, 0, true, scripts);
+        return lend(deadline, true);
+    }
+
+    /** Waits like any other borrower, but at most one caller has a connection of this pool. */
+    @Override
+    public JedisConnection borrowWithPriority(long deadline) throws BackendException, InterruptedException {
+        return lend(deadline, true);
     }
 
     @Override
     public JedisConnection dedicate(long deadline) throws BackendException, InterruptedException {
-        return new JedisConnection(take(deadline), null, 0, false, new HashSet<>());
+        return lend(deadline, false);
     }
 
-    private Connection take(long deadline) throws BackendException, InterruptedException {
+    private JedisConnection lend(long deadline, boolean borrowed) throws BackendException, InterruptedException {
         if (closed) {
             throw RedisErrors.closed(server);
         }
         if (Deadlines.hasPassed(time, deadline)) {
             throw RedisErrors.deadlinePassed(server);
         }
+        endLoansInBackground();
         Loan<?> loan = takeInBackground(deadline);
-        int size = loan.pool().getMaxTotal();
-        smallPool = size >= 0 && size < 3;
-        loans.put(loan.connection(), loan);
-        if (closed) {
-            if (loans.remove(loan.connection(), loan)) {
-                loan.giveBack();
+        try {
+            int size = loan.pool.getMaxTotal();
+            smallPool = size >= 0 && size < 3;
+            if (closed) {
+                throw RedisErrors.closed(server);
             }
-            throw RedisErrors.closed(server);
+            Connection connection = loan.connection();
+            return new JedisConnection(connection, null, 0, borrowed, borrowed ? report(connection) : new HashSet<>());
+        } catch (BackendException | RuntimeException | Error e) {
+            giveBack(loan);
+            throw e;
         }
-        return loan.connection();
+    }
+
+    /** Reports a connection if it is new, and returns the scripts that have been sent over it. */
+    private Set<RedisScript> report(Connection connection) {
+        Set<RedisScript> scripts = sentScripts.get(connection);
+        // Jedis reopens the socket of a disconnected connection at the next command.
+        if (scripts == null || !connection.isConnected()) {
+            changeListener.run();
+            scripts = new HashSet<>();
+            sentScripts.put(connection, scripts);
+        }
+        return scripts;
     }
 
     /** Uses another thread even if a connection is idle, because the application may take that one first. */
     private Loan<?> takeInBackground(long deadline) throws BackendException, InterruptedException {
         // A caller that gives up completes this with null. The side that loses the race deals with the connection.
         CompletableFuture<@Nullable Loan<?>> borrowed = new CompletableFuture<>();
-        time.execute(() -> {
-            try {
-                Loan<?> loan = Loan.take(pool.get(), deadline - time.nanoTime());
-                if (!borrowed.complete(loan)) {
-                    loan.giveBack();
-                }
-            } catch (Exception | LinkageError e) {
-                borrowed.completeExceptionally(e);
-            }
-        });
+        time.execute(() -> take(borrowed, deadline));
         boolean done;
         try {
             done = time.await(borrowed, deadline);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException | RuntimeException | Error e) {
             if (!borrowed.complete(null) && !borrowed.isCompletedExceptionally()) {
                 giveBack(Objects.requireNonNull(borrowed.join()));
             }
@@ -172,6 +191,23 @@ public final class SharedConnectionPool implements ConnectionSource {
             return Objects.requireNonNull(borrowed.join());
         } catch (CompletionException e) {
             throw borrowFailure(e.getCause());
+        }
+    }
+
+    private void take(CompletableFuture<@Nullable Loan<?>> borrowed, long deadline) {
+        Loan<?> loan = null;
+        boolean delivered = false;
+        try {
+            loan = new Loan<>(pool.get(), deadline - time.nanoTime());
+            loans.put(loan.connection(), loan);
+            delivered = borrowed.complete(loan);
+        } catch (Exception | Error e) {
+            borrowed.completeExceptionally(e);
+        } finally {
+            if (loan != null && !delivered) {
+                loans.remove(loan.connection(), loan);
+                loan.end();
+            }
         }
     }
 
@@ -188,55 +224,73 @@ public final class SharedConnectionPool implements ConnectionSource {
 
     @Override
     public void giveBack(JedisConnection connection) {
-        Loan<?> loan = loans.remove(connection.jedis());
+        Loan<?> loan = loans.get(connection.jedis());
         if (loan == null) {
             return;
         }
+        boolean restored = false;
         try {
             connection.restoreTimeout();
+            restored = true;
         } catch (JedisConnectionException closedSocket) {
-            time.execute(loan::invalidate);
-            return;
+            // The connection is invalidated below.
+        } finally {
+            if (restored) {
+                giveBack(loan);
+            } else {
+                retire(connection);
+            }
         }
-        giveBack(loan);
     }
 
     private void giveBack(Loan<?> loan) {
-        if (loan.pool().getTestOnReturn()) {
-            time.execute(loan::giveBack);
+        if (!loan.state.compareAndSet(LoanState.IN_USE, LoanState.REUSABLE) || loan.pool.getTestOnReturn()) {
+            endLoansInBackground();
         } else {
-            loan.giveBack();
+            end(loan);
         }
     }
 
     @Override
     public void discard(JedisConnection connection, boolean othersSuspect) {
-        Loan<?> loan = abort(connection.jedis());
-        if (loan != null) {
-            if (othersSuspect) {
-                // The idle connections may be dead too, or lead to a server that no longer has the address.
-                loan.pool().clear();
-            }
-            time.execute(loan::invalidate);
+        Loan<?> loan = loans.get(connection.jedis());
+        if (loan != null && abort(loan) && othersSuspect) {
+            // The idle connections may be dead too, or lead to a server that no longer has the address.
+            loan.pool.clear();
         }
+        endLoansInBackground();
         changeListener.run();
     }
 
     @Override
     public void retire(JedisConnection connection) {
-        Loan<?> loan = abort(connection.jedis());
-        if (loan != null) {
-            loan.invalidate();
+        Loan<?> loan = loans.get(connection.jedis());
+        if (loan != null && abort(loan)) {
+            endLoansInBackground();
         }
     }
 
-    /** Closes a connection and returns its loan, or returns null if another thread has ended the loan. */
-    private @Nullable Loan<?> abort(Connection connection) {
-        Loan<?> loan = loans.remove(connection);
-        if (loan != null) {
-            JedisInternals.forceDisconnect(connection);
+    /** Closes a connection that is in use, and returns whether it was. */
+    private boolean abort(Loan<?> loan) {
+        if (!loan.state.compareAndSet(LoanState.IN_USE, LoanState.BROKEN)) {
+            return false;
         }
-        return loan;
+        JedisInternals.forceDisconnect(loan.connection());
+        return true;
+    }
+
+    private void endLoansInBackground() {
+        for (Loan<?> loan : loans.values()) {
+            if (loan.state.get() != LoanState.IN_USE) {
+                time.execute(() -> end(loan));
+            }
+        }
+    }
+
+    private void end(Loan<?> loan) {
+        if (loans.remove(loan.connection(), loan)) {
+            loan.end();
+        }
     }
 
     @Override
@@ -244,10 +298,13 @@ public final class SharedConnectionPool implements ConnectionSource {
         return DEFAULT_SEND_BUFFER;
     }
 
-    /** In a pool of two, a call that wants a connection of its own could starve behind the subscriber and the pipeline. */
+    /**
+     * Leaves most of the pool to the application. In a pool of two, a call with a connection of its own could starve
+     * the pipeline. So could a virtual thread, which may be suspended inside the pool.
+     */
     @Override
     public int exclusiveLimit() {
-        return smallPool ? 0 : 1;
+        return smallPool || VirtualThreads.isCurrent() ? 0 : 1;
     }
 
     @Override
@@ -264,12 +321,10 @@ public final class SharedConnectionPool implements ConnectionSource {
     @Override
     public void close() {
         closed = true;
-        for (Connection connection : loans.keySet()) {
-            Loan<?> loan = abort(connection);
-            if (loan != null) {
-                time.execute(loan::invalidate);
-            }
+        for (Loan<?> loan : loans.values()) {
+            abort(loan);
         }
+        endLoansInBackground();
         onClose.run();
     }
 }

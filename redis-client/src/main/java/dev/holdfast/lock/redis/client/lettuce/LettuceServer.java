@@ -1,6 +1,7 @@
 package dev.holdfast.lock.redis.client.lettuce;
 
 import dev.holdfast.lock.redis.client.async.AsyncServer;
+import dev.holdfast.lock.redis.client.async.LibraryConnection;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisClient;
@@ -114,7 +115,7 @@ final class LettuceServer implements AsyncServer {
                 .thenCompose(closed -> client.shutdownAsync(0, SHUTDOWN_SECONDS, TimeUnit.SECONDS));
     }
 
-    private abstract class LettuceConnection<C extends StatefulConnection<?, ?>> implements Connection {
+    private abstract class LettuceConnection<C extends StatefulConnection<?, ?>> implements LibraryConnection {
         final C connection;
         final Runnable onDisconnect;
         final CompletableFuture<@Nullable Void> closed = new CompletableFuture<>();

@@ -1,6 +1,6 @@
 package dev.holdfast.lock.redis.client.redisson;
 
-import dev.holdfast.lock.redis.client.async.AsyncServer;
+import dev.holdfast.lock.redis.client.async.PubSubServer;
 import java.lang.reflect.Method;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -17,7 +17,7 @@ import org.redisson.client.protocol.RedisCommands;
 import org.redisson.client.protocol.pubsub.PubSubType;
 
 /** A Redisson subscriber connection. It takes one command per channel at a time. */
-final class RedissonChannels implements AsyncServer.Channels {
+final class RedissonChannels implements PubSubServer.Channels {
     private final RedisPubSubConnection connection;
     private final BiConsumer<String, String> onMessage;
     private final BooleanSupplier obsolete;

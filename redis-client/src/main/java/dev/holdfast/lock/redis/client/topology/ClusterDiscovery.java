@@ -12,6 +12,7 @@ import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -166,3 +167,4 @@ final class ClusterDiscovery implements Discovery {
         nodes.close();
     }
 }
+

@@ -1,16 +1,18 @@
 package dev.holdfast.lock.redis.client.topology;
 
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.net.InetSocketAddress;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
@@ -20,10 +22,13 @@ final class NodePool {
     private final TimeSource time;
     private final Mutex mutex = new Mutex();
     private final long grace;
+    private final Alarm closeAlarm;
 
     // Changed under the mutex.
     private final Map<InetSocketAddress, NodeConnector> inUse = new ConcurrentHashMap<>();
-    private final Set<NodeConnector> open = new HashSet<>();
+    /** The connectors that are no longer used, and when to close each. */
+    private final Map<NodeConnector, Long> retired = new HashMap<>();
+
     private boolean closed;
 
     /**
@@ -35,6 +40,7 @@ final class NodePool {
         this.factory = factory;
         this.time = time;
         this.grace = grace;
+        closeAlarm = new Alarm(time, () -> time.execute(this::closeRetired));
     }
 
     NodeConnector get(InetSocketAddress server) throws BackendException {
@@ -48,9 +54,7 @@ final class NodePool {
         if (closed) {
             return Optional.empty();
         }
-        NodeConnector connector = inUse.computeIfAbsent(server, factory::create);
-        open.add(connector);
-        return Optional.of(connector);
+        return Optional.of(inUse.computeIfAbsent(server, factory::create));
     }
 
     boolean isInUse(InetSocketAddress server, NodeConnector connector) {
@@ -66,24 +70,35 @@ final class NodePool {
         mutex.run(() -> {
             inUse.forEach((server, connector) -> {
                 if (!needed.test(server)) {
+                    retired.put(connector, time.nanoTime() + grace);
                     inUse.remove(server);
-                    time.schedule(() -> time.execute(() -> close(connector)), time.nanoTime() + grace);
                 }
             });
+            setCloseAlarm();
         });
     }
 
-    private void close(NodeConnector connector) {
-        if (mutex.get(() -> open.remove(connector))) {
-            connector.close();
+    private void setCloseAlarm() {
+        retired.values().forEach(closeAlarm::setAt);
+    }
+
+    private void closeRetired() {
+        List<NodeConnector> due = mutex.get(() -> retired.entrySet().stream()
+                .filter(entry -> closed || Deadlines.hasPassed(time, entry.getValue()))
+                .map(Map.Entry::getKey)
+                .toList());
+        for (NodeConnector connector : due) {
+            if (mutex.get(() -> retired.remove(connector) != null)) {
+                connector.close();
+            }
         }
+        mutex.run(this::setCloseAlarm);
     }
 
     void close() {
-        mutex.run(() -> {
-            closed = true;
-            inUse.clear();
-        });
-        mutex.get(() -> List.copyOf(open)).forEach(this::close);
+        closeAlarm.close();
+        mutex.run(() -> closed = true);
+        retainOnly(server -> false);
+        closeRetired();
     }
 }

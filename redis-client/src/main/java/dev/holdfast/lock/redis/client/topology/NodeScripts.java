@@ -94,7 +94,7 @@ record NodeScripts(int replicas, TimeSource time) {
     private List<?> exchange(NodeConnector node, RedisScript script, List<byte[][]> commands, long deadline)
             throws BackendException, InterruptedException {
         try {
-            return node.exchange(script.toString(), commands, deadline);
+            return node.exchange(script.toString(), commands, script.hasPriority(), deadline);
         } catch (BackendException e) {
             // A primary that is demoted during WAIT responds with UNBLOCKED, after the script has run.
             if (RedisErrors.errorResponse(e).matches("(?s)UNBLOCKED.*|ERR WAIT.*")) {

@@ -26,21 +26,23 @@ final class Queries {
     /** Starts a query, and returns a future of its failure, which completes with null if the query succeeds. */
     static CompletableFuture<@Nullable Exception> start(TimeSource time, Query query) {
         CompletableFuture<@Nullable Exception> failure = new CompletableFuture<>();
-        time.execute(() -> {
-            try {
-                query.run();
-            } catch (BackendException | RuntimeException e) {
-                failure.complete(e);
-            } catch (LinkageError e) {
-                failure.complete(RedisErrors.versionConflict(e));
-            } catch (InterruptedException e) {
-                failure.complete(e);
-                Thread.currentThread().interrupt();
-            } finally {
-                failure.complete(null);
-            }
-        });
+        time.execute(() -> failure.complete(run(query)));
         return failure;
+    }
+
+    /** Runs a query, and returns its failure, or null if it succeeds. */
+    static @Nullable Exception run(Query query) {
+        try {
+            query.run();
+            return null;
+        } catch (BackendException | RuntimeException e) {
+            return e;
+        } catch (LinkageError e) {
+            return RedisErrors.versionConflict(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return e;
+        }
     }
 
     /**

@@ -2,6 +2,7 @@ package dev.holdfast.lock.redis.client.topology;
 
 import dev.holdfast.lock.redis.client.HashSlots;
 import dev.holdfast.lock.redis.client.NodeConnector;
+import dev.holdfast.lock.redis.client.SerialTask;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
@@ -10,7 +11,6 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -22,8 +22,7 @@ final class RoutedSubscriptions {
     private final TimeSource time;
     private final long operationTimeout;
     private final Map<String, Entry> entries = new ConcurrentHashMap<>();
-    private final AtomicBoolean moving = new AtomicBoolean();
-    private volatile boolean moveRequested;
+    private final SerialTask mover;
 
     /** A subscription at one server. */
     private record Placement(InetSocketAddress server, NodeConnector node, Subscription subscription) {}
@@ -32,6 +31,7 @@ final class RoutedSubscriptions {
         this.router = router;
         this.time = time;
         this.operationTimeout = operationTimeout;
+        mover = new SerialTask(time, () -> Queries.run(this::moveAll));
     }
 
     Subscription listen(String channel, Consumer<String> listener, long deadline)
@@ -49,9 +49,7 @@ final class RoutedSubscriptions {
     private Placement place(InetSocketAddress server, String channel, Consumer<String> listener, long deadline)
             throws BackendException, InterruptedException {
         NodeConnector node = router.nodes().get(server);
-        // A message may announce a grant, which is worthless if it comes from a former primary.
-        Consumer<String> filtered = message -> listener.accept(router.isPrimary(server) ? message : "");
-        return new Placement(server, node, node.listen(channel, filtered, deadline));
+        return new Placement(server, node, node.listen(channel, listener, deadline));
     }
 
     boolean isSubscribed(String channel) {
@@ -61,22 +59,12 @@ final class RoutedSubscriptions {
 
     /** Moves the subscriptions whose slot has another owner now. Does not block. */
     void moveInBackground() {
-        if (entries.values().stream().allMatch(Entry::isAtOwner)) {
-            return;
-        }
-        moveRequested = true;
-        if (moving.compareAndSet(false, true)) {
-            var unused = Queries.start(time, this::moveAll).thenRun(() -> {
-                moving.set(false);
-                if (moveRequested) {
-                    moveInBackground();
-                }
-            });
+        if (!entries.values().stream().allMatch(Entry::isAtOwner)) {
+            mover.request();
         }
     }
 
     private void moveAll() throws InterruptedException {
-        moveRequested = false;
         // The waiters retry at the new owner at once, and poll until their subscriptions have arrived.
         entries.values().stream().filter(entry -> !entry.isAtOwner()).forEach(entry -> entry.listener.accept(""));
         Set<InetSocketAddress> failed = new HashSet<>();
@@ -134,7 +122,7 @@ final class RoutedSubscriptions {
             if (superseded && successor != null) {
                 // A connector has one subscription per channel, so the late one may have displaced the successor's.
                 successor.displaced = true;
-                moveRequested = true;
+                mover.request();
             }
         }
 

@@ -1,16 +1,17 @@
 package dev.holdfast.lock.redis.client.topology;
 
+import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
-import org.jspecify.annotations.Nullable;
 
 /** Keeps the routes current, and a connector to each primary. This class is thread-safe. */
 final class Router {
@@ -44,6 +45,9 @@ final class Router {
     private final TimeSource time;
     private final Mutex mutex = new Mutex();
     private final Listener listener;
+    private final Alarm pollAlarm;
+    private final Alarm frequentAlarm;
+    /** Blocks only until the first discovery has succeeded, which precedes every renewal. */
     private final ReentrantLock opening = new ReentrantLock();
 
     private volatile Routes routes = UNKNOWN;
@@ -52,8 +56,7 @@ final class Router {
     // Guarded by the mutex. The discovery is never called under it, because it calls update under its own.
     private CompletableFuture<Void> nextUpdate = new CompletableFuture<>();
     private long frequentUntil;
-    private boolean queryScheduled;
-    private TimeSource.@Nullable Timer pollTimer;
+    private long nextFrequentAt;
     private boolean closed;
 
     Router(Discovery discovery, NodeConnector.Factory factory, TimeSource time, Listener listener) {
@@ -61,6 +64,9 @@ final class Router {
         this.nodes = new NodePool(factory, time, CLOSE_DELAY);
         this.time = time;
         this.listener = listener;
+        pollAlarm = new Alarm(time, this::poll);
+        frequentAlarm = new Alarm(time, this::refresh);
+        nextFrequentAt = time.nanoTime();
     }
 
     /** Returns the routes for a request. The first call discovers them. */
@@ -68,6 +74,8 @@ final class Router {
         if (!opened) {
             open(deadline);
         }
+        // Starts the polling, and restores it if an error has cost its timer.
+        pollAlarm.setIn(POLL_INTERVAL);
         discovery.beforeRequest();
         return routes;
     }
@@ -78,7 +86,6 @@ final class Router {
             if (!opened) {
                 discovery.open(this::update, deadline);
                 opened = true;
-                schedulePoll();
             }
         } finally {
             opening.unlock();
@@ -150,36 +157,26 @@ final class Router {
     void refreshSoon() {
         mutex.run(() -> {
             frequentUntil = time.nanoTime() + FREQUENT_PERIOD;
-            if (!queryScheduled && !closed) {
-                queryScheduled = true;
-                time.schedule(this::refresh, time.nanoTime());
-            }
+            frequentAlarm.setAt(nextFrequentAt);
         });
     }
 
     private void refresh() {
         boolean needed = mutex.get(() -> {
-            queryScheduled = !closed && !Deadlines.hasPassed(time, frequentUntil);
-            if (queryScheduled) {
-                time.schedule(this::refresh, time.nanoTime() + FREQUENT_INTERVAL);
+            if (closed || Deadlines.hasPassed(time, frequentUntil)) {
+                return false;
             }
-            return queryScheduled;
+            nextFrequentAt = time.nanoTime() + FREQUENT_INTERVAL;
+            frequentAlarm.setAt(nextFrequentAt);
+            return true;
         });
         if (needed) {
             discovery.refresh(true);
         }
     }
 
-    private void schedulePoll() {
-        mutex.run(() -> {
-            if (!closed) {
-                pollTimer = time.schedule(this::poll, time.nanoTime() + POLL_INTERVAL);
-            }
-        });
-    }
-
     private void poll() {
-        schedulePoll();
+        pollAlarm.setIn(POLL_INTERVAL);
         discovery.refresh(false);
         // Also closes the connector to a server that only an ASK redirect has named.
         nodes.retainOnly(server -> routes.isPrimary(server));
@@ -187,12 +184,9 @@ final class Router {
     }
 
     void close() {
-        mutex.run(() -> {
-            closed = true;
-            if (pollTimer != null) {
-                pollTimer.cancel();
-            }
-        });
+        mutex.run(() -> closed = true);
+        pollAlarm.close();
+        frequentAlarm.close();
         nodes.close();
         discovery.close();
     }

@@ -9,8 +9,10 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
+import dev.holdfast.lock.redis.client.SerialTask;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Mutex;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Comparator;
@@ -19,10 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -128,10 +127,7 @@ final class SentinelDiscovery implements Discovery {
     private final class Sentinel {
         private final String name;
         private final NodeConnector connector;
-        private final Set<String> subscribed = ConcurrentHashMap.newKeySet();
-
-        /** The refreshes that the running one and its successor must serve; zero while none runs. */
-        private final AtomicInteger requests = new AtomicInteger();
+        private final SerialTask refresher = new SerialTask(time, () -> Queries.run(this::queryAndSubscribe));
 
         Sentinel(String name, NodeConnector connector) {
             this.name = name;
@@ -139,27 +135,15 @@ final class SentinelDiscovery implements Discovery {
         }
 
         void refresh() {
-            if (requests.getAndIncrement() == 0) {
-                startRefresh();
-            }
-        }
-
-        private void startRefresh() {
-            int served = requests.get();
-            var unused = Queries.start(time, this::queryAndSubscribe).thenRun(() -> {
-                if (requests.addAndGet(-served) > 0) {
-                    startRefresh();
-                }
-            });
+            refresher.request();
         }
 
         private void queryAndSubscribe() throws BackendException, InterruptedException {
             query();
             for (String event : EVENTS) {
-                if (!subscribed.contains(event)) {
+                if (!connector.isSubscribed(event)) {
                     // The connector keeps the subscription until it is closed.
                     var unused = connector.subscribe(event, this::refresh, time.nanoTime() + operationTimeout);
-                    subscribed.add(event);
                     refresh();
                 }
             }
@@ -222,3 +206,4 @@ final class SentinelDiscovery implements Discovery {
         }
     }
 }
+

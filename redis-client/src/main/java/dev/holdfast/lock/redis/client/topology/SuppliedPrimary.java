@@ -1,5 +1,6 @@
 package dev.holdfast.lock.redis.client.topology;
 
+import dev.holdfast.lock.spi.support.Mutex;
 import java.net.InetSocketAddress;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -38,3 +39,4 @@ final class SuppliedPrimary implements Discovery {
         }
     }
 }
+

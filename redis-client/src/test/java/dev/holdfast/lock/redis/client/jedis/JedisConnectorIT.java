@@ -2,6 +2,7 @@ package dev.holdfast.lock.redis.client.jedis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.redis.client.RedisEndpoint;
@@ -125,6 +126,24 @@ class JedisConnectorIT {
             } finally {
                 connector.close();
             }
+        }
+    }
+
+    /** Callers that wait for replicas each have a connection, so they can exhaust the pool. */
+    @Test
+    void aRenewalDoesNotWaitForTheConnectionsOfCallers() throws Exception {
+        ConnectionSource source = pool(server.published().getPort());
+        JedisConnector connector = connector(source);
+        List<byte[][]> ping = List.<byte[][]>of(new byte[][] {"PING".getBytes(UTF_8)});
+        try {
+            source.borrow(Wait.inMillis(20_000));
+            source.borrow(Wait.inMillis(20_000));
+            assertThat(connector.exchange("PING", ping, true, Wait.inMillis(20_000)))
+                    .hasSize(1);
+            assertThatThrownBy(() -> connector.exchange("PING", ping, Wait.inMillis(100)))
+                    .hasMessageContaining("all 2 connections were in use");
+        } finally {
+            connector.close();
         }
     }
 

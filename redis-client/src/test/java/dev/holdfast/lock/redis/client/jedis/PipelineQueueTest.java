@@ -36,7 +36,7 @@ class PipelineQueueTest {
         };
         queue.attach(new JedisConnection(recorder, new DeadlineSocket(time), 0, false, new HashSet<>()));
         for (int i = 0; i < requests; i++) {
-            queue.add(List.of(PipelinedRequest.ping()), false);
+            queue.add(List.of(PipelinedRequest.info(PipelinedRequest.ResponseHandler.NONE)), false);
         }
     }
 
