@@ -16,23 +16,16 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 
 /** Runs the scripts that grant a lock, and interprets their responses. Thread-safe. */
 final class RedisAcquirer {
-    // These four constants are also defined in grant.lua and take.lua.
+    // These three constants are also defined in grant.lua.
     private static final Long STALE_PROBE = -3L;
-    private static final Long PENDING = -4L;
+    
     private static final long RESERVED = -10;
     private static final long CLOCK_SCALE = 1_000_000_000_000_000L;
 
-    /** How long a request stays pending on the server. Also defined in free.lua. */
-    private static final long PENDING_MILLIS = 50;
-
-    /** A lease's validity counts from the request, so a pending request costs a tenth of this lease at most. */
-    private static final long MIN_PENDING_LEASE_MILLIS = 10 * PENDING_MILLIS;
+    
 
     /** The longest sleep of a waiter while release notifications cannot arrive. */
     private static final long POLL_MILLIS = 100;
@@ -42,8 +35,7 @@ final class RedisAcquirer {
 
     /** Sends one acquire script. */
     interface Request {
-        /** Lets the server leave the request pending under the given ID, unless that is empty. */
-        Reply send(String pendingId) throws BackendException, InterruptedException;
+        Reply send() throws BackendException, InterruptedException;
     }
 
     private final RedisMonitor monitor;
@@ -53,8 +45,7 @@ final class RedisAcquirer {
     private final Reservations reservations;
     private final TimeSource time;
     private final boolean clockTokens;
-    private final boolean waitsForReplicas;
-    private final AtomicLong pendingIds = new AtomicLong();
+    
 
     /** Once true, this client follows the clock even if a durable server comes back with an old, small counter. */
     private volatile boolean sawClockToken;
@@ -71,7 +62,7 @@ final class RedisAcquirer {
         this.store = store;
         this.time = time;
         clockTokens = settings.tokens() == RedisSettings.Tokens.CLOCK;
-        waitsForReplicas = settings.waitReplicas() > 0;
+        
         reservations = new Reservations(time);
         waiters = new RedisWaiters(connector, settings, keys, reservations.clientId(), time);
     }
@@ -82,7 +73,7 @@ final class RedisAcquirer {
 
     /** Returns a grant, or busy. */
     AcquireResult acquire(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        return acquire(attempt, id -> runAcquireScript(keys.layout().acquire, attempt, id, deadline), deadline);
+        return acquire(attempt, () -> runAcquireScript(keys.layout().acquire, attempt, deadline), deadline);
     }
 
     /** Sends the request as often as it takes to get a grant, or to know that the lock is busy. */
@@ -90,7 +81,7 @@ final class RedisAcquirer {
             throws BackendException, InterruptedException {
         Reservations.Retries retries = reservations.retries(deadline);
         while (true) {
-            Reply reply = attempt.mayQueue() ? sendAndAwaitRelease(attempt, request, deadline) : request.send("");
+            Reply reply = request.send();
             AcquireResult result = result(attempt, reply);
             if (attempt.mayQueue()
                     || !(reply.value() instanceof Long code)
@@ -99,47 +90,6 @@ final class RedisAcquirer {
                 return result;
             }
         }
-    }
-
-    /**
-     * Sends a waiter's request. If the server leaves it pending, waits briefly for a release to grant it. The request is
-     * no longer pending when this method returns.
-     */
-    private Reply sendAndAwaitRelease(AcquireAttempt attempt, Request request, long deadline)
-            throws BackendException, InterruptedException {
-        RedisInbox inbox = waiters.inbox(attempt.name());
-        // A periodic poll is not left pending, because a release is then unlikely to be imminent.
-        if (inbox == null || !inbox.takeNotification() || !mayLeavePending(attempt, deadline)) {
-            return request.send("");
-        }
-        String id = Long.toString(pendingIds.incrementAndGet());
-        CompletableFuture<String> token = inbox.expectGrant(id);
-        // Not the time in the response: a client library may have sent the request more than once.
-        long sentAt = time.nanoTime();
-        Reply reply = request.send(id);
-        if (!PENDING.equals(reply.value())) {
-            return reply;
-        }
-        if (time.await(token, time.nanoTime() + TimeUnit.MILLISECONDS.toNanos(PENDING_MILLIS))
-                && !token.join().isEmpty()) {
-            return new Reply(utf8(token.join()), sentAt);
-        }
-        try {
-            return request.send("");
-        } catch (BackendException e) {
-            // Even if this request had no effect, a release may have granted the pending one.
-            throw new BackendException(BackendException.Kind.UNCLEAR, String.valueOf(e.getMessage()), e);
-        }
-    }
-
-    private boolean mayLeavePending(AcquireAttempt attempt, long deadline) {
-        // A reservation covers several round trips, so there is time for the request that withdraws this one.
-        // No WAIT follows the release that grants a pending request.
-        return keys.allowsDirectGrants()
-                && !waitsForReplicas
-                && attempt.lease().toMillis() >= MIN_PENDING_LEASE_MILLIS
-                && TimeUnit.NANOSECONDS.toMillis(deadline - time.nanoTime()) > PENDING_MILLIS + reservations.millis()
-                && waiters.isNotified(attempt.name());
     }
 
     /** Converts the response of an acquire script to a grant, or to busy. */
@@ -166,14 +116,12 @@ final class RedisAcquirer {
 
     /** Runs a script with the arguments of take.lua, followed by the given ones. */
     Reply runAcquireScript(
-            RedisScript script, AcquireAttempt attempt, String pendingId, long deadline, String... lastArguments)
+            RedisScript script, AcquireAttempt attempt, long deadline, String... lastArguments)
             throws BackendException, InterruptedException {
         List<String> arguments = new ArrayList<>(List.of(
                 waiters.join(attempt),
                 Long.toString(reservations.millis()),
-                keys.layout().releaseChannel(keys.lock(attempt.name())),
-                keys.allowsDirectGrants() ? "direct" : "",
-                pendingId));
+                keys.layout().releaseChannel(keys.lock(attempt.name()))));
         arguments.addAll(List.of(lastArguments));
         return runGrantScript(script, attempt, deadline, arguments);
     }

@@ -17,7 +17,7 @@ import java.util.WeakHashMap;
 final class RedisFairQueue {
     private static final System.Logger LOG = System.getLogger(RedisFairQueue.class.getPackageName());
     private static final RedisScript ACQUIRE = new RedisScript(
-            RedisFairQueue.class, "fair-acquire", 3, "server", "grant", "waiters", "take", "fair", "free");
+            RedisFairQueue.class, "fair-acquire", 3, "server", "grant", "waiters", "take", "fair");
     private static final RedisScript LEAVE = new RedisScript(RedisFairQueue.class, "fair-leave", 3, "waiters", "fair");
 
     // These four constants are also defined in fair-acquire.lua.
@@ -51,27 +51,25 @@ final class RedisFairQueue {
 
     /** Returns a grant, or busy. After a busy result, an attempt that may wait has an entry with a new timeout. */
     AcquireResult acquire(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        return acquirer.acquire(attempt, pendingId -> send(attempt, pendingId, "", deadline), deadline);
+        return acquirer.acquire(attempt, () -> send(attempt, "", deadline), deadline);
     }
 
     /** Like {@link #acquire}, but releases a hold in the same script. */
     AcquireResult releaseAndAcquire(RedisHold from, AcquireAttempt next, long deadline)
             throws BackendException, InterruptedException {
         from.store().failoverCheck().forget(from.ownerId());
-        RedisInbox inbox = acquirer.waiters().inbox(next.name());
-        if (inbox != null) {
-            inbox.takeNotification();
-        }
-        return acquirer.result(next, send(next, "", from.ownerId(), deadline));
+        return acquirer.result(next, send(next, from.ownerId(), deadline));
     }
 
-    private Reply send(AcquireAttempt attempt, String pendingId, String releasedOwner, long deadline)
+    private Reply send(AcquireAttempt attempt, String releasedOwner, long deadline)
             throws BackendException, InterruptedException {
+        RedisInbox inbox = acquirer.waiters().inbox(attempt.name());
+        if (inbox != null && attempt.mayQueue()) {
+            inbox.clear();
+        }
         Reply reply = acquirer.runAcquireScript(
                 ACQUIRE,
-                attempt,
-                pendingId,
-                deadline,
+                attempt, deadline,
                 Long.toString(entryTimeout(attempt).toMillis()),
                 queued.contains(attempt) ? "queued" : "",
                 releasedOwner);
@@ -83,7 +81,7 @@ final class RedisFairQueue {
                             + entryTimeout(attempt).toMillis()
                             + " ms, or Redis lost the queue");
             queued.remove(attempt);
-            return send(attempt, pendingId, releasedOwner, deadline);
+            return send(attempt, releasedOwner, deadline);
         }
         if (QUEUE_FULL.equals(reply.value())) {
             throw new BackendException(

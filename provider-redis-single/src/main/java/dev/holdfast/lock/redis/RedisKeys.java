@@ -48,14 +48,6 @@ record RedisKeys(RedisLayout layout, RedisNames names, boolean cluster) {
         return cluster && layout == RedisLayout.REDISSON;
     }
 
-    /**
-     * Returns whether a release may grant the lock to a waiter. That needs the counter, and on a Cluster a release uses
-     * only the lock's key, so that it works while the slot is being moved.
-     */
-    boolean allowsDirectGrants() {
-        return !cluster && layout == RedisLayout.HOLDFAST;
-    }
-
     private RedisNames namesBeside(String name) {
         return cluster ? names.inSlot(slot(name)) : names;
     }

@@ -14,9 +14,8 @@ enum RedisLayout {
     /** The default. Each client has its own channel for each lock, so that a release wakes only one client. */
     HOLDFAST(
             "",
-            new RedisScript(
-                    RedisLayout.class, "acquire", 2, "acquire-uncontended", "server", "grant", "waiters", "take"),
-            RedisLayout.release(1)) {
+            new RedisScript(RedisLayout.class, "acquire", 2, "server", "grant", "waiters", "take"),
+            new RedisScript(RedisLayout.class, "release", 1, "waiters")) {
         @Override
         String releaseChannel(String key) {
             return RedisNames.channel(key) + ":";
@@ -45,8 +44,7 @@ enum RedisLayout {
         }
     };
 
-    /** The release script of the default layout, with the keys that it needs to grant the lock to a waiter. */
-    static final RedisScript RELEASE_AND_GRANT = release(3);
+    
 
     final RedisScript acquire;
     final RedisScript handOver;
@@ -66,18 +64,7 @@ enum RedisLayout {
         inspect = new RedisScript(RedisLayout.class, scriptPrefix + "inspect", 1);
     }
 
-    private static RedisScript release(int keys) {
-        return new RedisScript(
-                RedisLayout.class,
-                "release",
-                keys,
-                "release-uncontended",
-                "server",
-                "grant",
-                "waiters",
-                "fair",
-                "free");
-    }
+    
 
     /** Returns whether the lock's value lists the waiting clients. If not, acquire takes the queue as a third key. */
     boolean storesWaiters() {

@@ -58,16 +58,7 @@ final class RedisLockStore {
     /** Releases the lock if this owner holds it. */
     ReleaseOutcome release(String key, String ownerId, long deadline) throws BackendException, InterruptedException {
         failoverCheck.forget(ownerId);
-        Reply reply = keys.allowsDirectGrants()
-                ? connector.run(
-                        RedisLayout.RELEASE_AND_GRANT,
-                        deadline,
-                        utf8(key),
-                        keys.names().counter(),
-                        utf8(keys.names().fairQueue(key)),
-                        utf8(ownerId),
-                        utf8(layout.releaseChannel(key)))
-                : connector.run(layout.release, deadline, releaseArguments(key, ownerId));
+        Reply reply = connector.run(layout.release, deadline, releaseArguments(key, ownerId));
         return RedisReplies.integer(reply) == 1 ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
     }
 

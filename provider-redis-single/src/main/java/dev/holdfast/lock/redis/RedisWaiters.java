@@ -51,11 +51,7 @@ final class RedisWaiters {
     /** Records that an attempt which had joined was granted, which removes its entry. */
     void granted(String name) {
         queued.replace(name, false);
-        RedisInbox inbox = inboxes.get(name);
-        if (inbox != null) {
-            // The client's next waiter may be next in line from the start, and then gets no notification of that.
-            inbox.markNotified();
-        }
+        
     }
 
     String clientId() {
@@ -71,8 +67,12 @@ final class RedisWaiters {
     Subscription subscribe(String name, Runnable mayBeFree, long deadline)
             throws BackendException, InterruptedException {
         if (layout.storesWaiters()) {
-            RedisInbox inbox = new RedisInbox(mayBeFree);
-            Subscription subscription = connector.listen(channel(name), inbox::receive, deadline);
+            RedisInbox inbox = new RedisInbox();
+            Runnable signal = () -> {
+                inbox.markNotified();
+                mayBeFree.run();
+            };
+            Subscription subscription = connector.subscribe(channel(name), signal, deadline);
             inboxes.put(name, inbox);
             return () -> {
                 inboxes.remove(name, inbox);

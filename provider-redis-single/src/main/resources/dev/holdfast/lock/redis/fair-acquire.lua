@@ -1,11 +1,11 @@
 -- Like acquire.lua, but only the first waiter of the fair queue may take the lock. Adds a waiting caller to that queue,
 -- or extends its entry. Can release another hold of the same client in the same step. Idempotent.
--- Needs take.lua and free.lua.
+-- Needs take.lua and fair.lua.
 --
 -- KEYS[3]   the fair queue
--- ARGV[11]  how long the entry lasts without another request, in milliseconds
--- ARGV[12]  'queued' if the client expects the entry to exist, otherwise ''
--- ARGV[13]  the owner ID of the hold to release, or ''
+-- ARGV[9]   how long the entry lasts without another request, in milliseconds
+-- ARGV[10]  'queued' if the client expects the entry to exist, otherwise ''
+-- ARGV[11]  the owner ID of the hold to release, or ''
 --
 -- Returns   a response of take.lua, or one of these, which mean that the caller was not queued and nothing was released
 --           ENTRY_LOST if the expected entry does not exist
@@ -14,7 +14,7 @@
 local ENTRY_LOST, QUEUE_FULL, NOT_HELD = -5, -6, -7
 -- Also defined in RedisFairQueue.
 local MAX_ENTRIES = 1000
-local owner, client, channelPrefix, timeout, previous = ARGV[4], ARGV[6], ARGV[8], tonumber(ARGV[11]), ARGV[13]
+local owner, client, channelPrefix, timeout, previous = ARGV[4], ARGV[6], ARGV[8], tonumber(ARGV[9]), ARGV[11]
 
 local function storeEntry(queue)
   local before, after = splitAtEntry(queue, owner)
@@ -33,19 +33,19 @@ if queue ~= stored then
   shortenFairQueue(stored, queue, channelPrefix, owner)
 end
 local queued = splitAtEntry(queue, owner) ~= nil
-if not queued and ARGV[12] ~= '' then
+if not queued and ARGV[10] ~= '' then
   return ENTRY_LOST
 elseif not queued and client ~= '' and select(2, string.gsub(queue, ',', ',')) >= MAX_ENTRIES then
   return QUEUE_FULL
 end
 
 if previous ~= '' and isHeldBy(value, previous) then
-  local refused = refusal(ARGV)
+  local refused = refusal()
   if refused then
     return refused
   end
   storeEntry(queue)
-  free(value, channelPrefix, ARGV[9] ~= '')
+  free(value, channelPrefix)
   value, queue, queued = redis.call('GET', KEYS[1]), redis.call('GET', KEYS[3]), true
 elseif previous ~= '' and not queued then
   return NOT_HELD

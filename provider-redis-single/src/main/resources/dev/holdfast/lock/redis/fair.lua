@@ -2,7 +2,12 @@
 -- waiter may take the lock or join the queue in the lock's value. The fair queue has its own key, so it outlasts an
 -- expired lease or reservation, and it does not depend on subscriptions. Needs waiters.lua.
 --
+-- A client has one entry, because an entry per caller would cost a request per waiting thread and second.
+--
 -- The value is ",<owner ID>;<client ID>;<expiry in server milliseconds>" for each waiter.
+
+-- The message for a waiter that has become the first.
+local NEXT_IN_LINE = '1'
 
 local function nowMillis()
   local now = redis.call('TIME')

@@ -5,8 +5,6 @@
 -- ARGV[1]  the replication ID that the client's last probe saw, or '' on a Cluster or if the probe could not read it
 -- ARGV[2]  the clock that tokens follow: 'time', 'info', or '' for none
 -- ARGV[3]  'durable' if the server cannot lose the counter, otherwise ''
---
--- A parameter named request is such a list of arguments: ARGV, or those of a pending request.
 
 local STALE_PROBE = -3
 local RESERVED = -10
@@ -26,9 +24,9 @@ local function migrationError()
 end
 
 -- Returns nil if the client's probe describes this server, otherwise the response that refuses the grant.
--- The replication ID changes at every start, at a promotion and when the first replica attaches.
-local function refusal(request)
-  if request[1] == '' then
+-- Unlike run_id, the replication ID changes at every start, at a promotion and when the first replica attaches.
+local function refusal()
+  if ARGV[1] == '' then
     return migrationError()
   end
   local replication = info('replication')
@@ -36,15 +34,15 @@ local function refusal(request)
     -- Also covers a writable replica, which would accept the write.
     return redis.error_reply('READONLY a replica cannot grant locks')
   end
-  if infoField(replication, 'master_replid') ~= request[1] then
+  if infoField(replication, 'master_replid') ~= ARGV[1] then
     return STALE_PROBE
   end
   return nil
 end
 
 -- Advances the counter to max(counter + 1, server time) and returns it as a string, or returns nil and an error.
-local function mintToken(request)
-  local clock, durable = request[2], request[3] ~= ''
+local function mintToken()
+  local clock, durable = ARGV[2], ARGV[3] ~= ''
   -- The first write of the script, because a server that is out of memory refuses only that one.
   local count = redis.call('INCR', KEYS[2])
   if count < 1 then
@@ -68,7 +66,7 @@ end
 
 -- Responds to a repeated request whose owner already holds the lock: restarts the lease and returns the same token.
 local function grantAgain(stored, owner, lease)
-  local refused = refusal(ARGV)
+  local refused = refusal()
   if refused then
     return refused
   end
@@ -79,12 +77,12 @@ local function grantAgain(stored, owner, lease)
 end
 
 -- Mints a token, calls store(token) and returns the token; or returns the response that refuses the grant.
-local function grant(request, store)
-  local refused = refusal(request)
+local function grant(store)
+  local refused = refusal()
   if refused then
     return refused
   end
-  local token, failure = mintToken(request)
+  local token, failure = mintToken()
   if not token then
     return failure
   end

@@ -16,7 +16,7 @@ end
 if string.sub(value, 1, #previous) ~= previous then
   return 0
 end
-return grant(ARGV, function(token)
+return grant(function(token)
   local queue = string.match(value, ',.*') or ''
   redis.call('SET', KEYS[1], owner .. token .. queue, 'PX', lease)
 end)

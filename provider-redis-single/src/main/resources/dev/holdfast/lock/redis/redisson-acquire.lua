@@ -20,7 +20,7 @@ end
 if waitInQueue(KEYS[3], ARGV[6], 0, tonumber(ARGV[7]), not field) then
   return field and redis.call('PTTL', KEYS[1]) or RESERVED - math.max(redis.call('PTTL', KEYS[3]), 0)
 end
-return grant(ARGV, function(token)
+return grant(function(token)
   -- If the user may not set a TTL, this call fails before a lock exists that would never expire.
   redis.call('PEXPIRE', KEYS[1], lease)
   redis.call('HSET', KEYS[1], owner .. token, 1)

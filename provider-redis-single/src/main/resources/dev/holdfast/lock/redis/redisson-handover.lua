@@ -15,7 +15,7 @@ end
 if string.sub(field, 1, #previous) ~= previous then
   return 0
 end
-return grant(ARGV, function(token)
+return grant(function(token)
   redis.call('DEL', KEYS[1])
   redis.call('HSET', KEYS[1], owner .. token, 1)
   redis.call('PEXPIRE', KEYS[1], lease)

@@ -3,28 +3,28 @@
 --
 --   ,<client ID>
 --   ,+<milliseconds>  optional: the length of its reservation, for a distant client
---   ,!<request>       optional: its pending request, see take.lua
+--   ,!<request>       optional, and only written by earlier releases: a request that their scripts may grant directly.
+--                     These scripts reserve the lock instead, and the notified client repeats its request.
 --
--- Clients that do not know the optional parts skip them like a client that has unsubscribed.
+-- Clients that do not know the optional parts skip them like a client that has unsubscribed. A release wakes one client,
+-- because a broadcast costs more with each client. The queue is a part of the value, so it needs no expiry of its own.
 
 local MIN_RESERVATION = 200
 
--- The messages on a waiting client's channel. Older clients treat every message as MAY_BE_FREE.
-local MAY_BE_FREE, NEXT_IN_LINE = '0', '1'
+-- The message on a waiting client's channel. Clients retry after any message.
+local MAY_BE_FREE = '0'
 
 -- Returns whether a lock's value, which may be false, names this owner as the holder.
 local function isHeldBy(value, owner)
   return value and string.sub(value, 1, #owner + 1) == owner .. ':'
 end
 
--- Returns the first client of a queue that is not empty, the rest of the queue, that client's reservation, and its
--- pending request or nil.
+-- Returns the first client of a queue that is not empty, the rest of the queue, and that client's reservation.
 local function firstWaiter(queue)
   local client, rest = string.match(queue, '^,([^,]*)(.*)')
   local millis, afterMillis = string.match(rest, '^,%+(%d+)(.*)')
   rest = afterMillis or rest
-  local pending, afterPending = string.match(rest, '^,!([^,]*)(.*)')
-  return client, afterPending or rest, millis or MIN_RESERVATION, pending
+  return client, string.match(rest, '^,![^,]*(.*)') or rest, millis or MIN_RESERVATION
 end
 
 -- Returns the parts of a lock's value before and after a client's entry, or nil if it has none.
@@ -40,13 +40,6 @@ end
 local function isSubscribed(channel)
   local subscribers = redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
   return (subscribers or redis.call('PUBLISH', channel, MAY_BE_FREE)) > 0
-end
-
--- Tells the first client of a queue that it is next, so that it can send a pending request before the release.
-local function notifyNext(queue, channelPrefix)
-  if queue ~= '' then
-    redis.pcall('PUBLISH', channelPrefix .. string.match(queue, '^,([^,]*)'), NEXT_IN_LINE)
-  end
 end
 
 -- Reserves the free lock for the first subscribed client, notifies that client and returns nil. Changes nothing if no
@@ -68,5 +61,13 @@ local function reserve(queue, channelPrefix, caller)
     queue = rest
   end
   return ''
+end
+
+-- Reserves the held lock KEYS[1] for its first subscribed waiter, or deletes it. A grant in place of the reservation
+-- would let a partitioned waiter block the lock for a whole lease.
+local function free(value, channelPrefix)
+  if reserve(string.match(value, ',.*') or '', channelPrefix) then
+    redis.call('DEL', KEYS[1])
+  end
 end
 

@@ -3,10 +3,12 @@ package dev.holdfast.lock.redis;
 import static dev.holdfast.lock.redis.Clients.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -171,6 +173,30 @@ class RedisFairIT {
         first.leave(Wait.inMillis(2000));
         assertThat(admin.pttl(LOCK)).isLessThanOrEqualTo(30_000);
         assertServed("second", "third");
+    }
+
+    @Test
+    void theCallerThatInheritsAnEntryRepeatsAnInterruptedRequest() throws Exception {
+        try (TestLink link = new TestLink(server.port())) {
+            LockBackend backend = new RedisLockProvider()
+                    .open(LockOptions.parse(link.uri() + "?fair=true&pool-size=1"), Wait.TIME);
+            backends.add(backend);
+            admin.set(LOCK, "holder.1:1", SetParams.setParams().px(60_000));
+            TestAttempt attempt = TestAttempt.of("x");
+            AcquireResult.Place place = ((AcquireResult.Queued) backend.acquire(attempt, Wait.inMillis(2000))).place();
+            // This wait subscribes, after which polls are a second apart.
+            place.await(Wait.inMillis(200));
+            link.holdResponses();
+            admin.del(LOCK);
+            CompletableFuture<Throwable> thrown = new CompletableFuture<>();
+            Thread caller = new Thread(() -> thrown.complete(catchThrowable(() -> place.await(Wait.inMillis(20_000)))));
+            caller.start();
+            Wait.until("the request is granted", () -> admin.exists(LOCK));
+            caller.interrupt();
+            assertThat(soon(thrown)).isInstanceOf(InterruptedException.class);
+            link.mend();
+            assertThat(place.await(Wait.inMillis(20_000))).isInstanceOf(AcquireResult.Granted.class);
+        }
     }
 
     @Test

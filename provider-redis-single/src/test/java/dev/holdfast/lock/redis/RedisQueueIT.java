@@ -103,14 +103,13 @@ class RedisQueueIT {
         Hold next = granted(first.backend);
         assertThat(next.token().orElseThrow()).isGreaterThan(held.token().orElseThrow());
         assertThat(held.check(Wait.inMillis(2000))).isInstanceOf(HoldState.Lost.class);
-        // The grant tells the second client that it is next in line.
-        second.awaitNotifications(1);
+        assertThat(second.signals).hasValue(0);
         release(next);
-        second.awaitNotifications(2);
+        second.awaitNotifications(1);
         assertThat(first.signals).hasValue(1);
         assertThat(third.signals).hasValue(0);
         release(granted(second.backend));
-        third.awaitNotifications(2);
+        third.awaitNotifications(1);
     }
 
     @Test
@@ -230,7 +229,7 @@ class RedisQueueIT {
                     admin.eval(
                             acquire,
                             List.of(KEY, "holdfast:token"),
-                            List.of("", "", "", "id" + i, "30000", "client-" + i, "200", KEY + ":", "", ""));
+                            List.of("", "", "", "id" + i, "30000", "client-" + i, "200", KEY + ":"));
                 }
             }
             assertThat(admin.get(KEY).length()).isBetween(4000, 4200);

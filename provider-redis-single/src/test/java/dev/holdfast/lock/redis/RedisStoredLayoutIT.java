@@ -19,6 +19,8 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol.Command;
@@ -35,9 +37,10 @@ class RedisStoredLayoutIT {
     private final List<LockBackend> backends = new ArrayList<>();
 
     @AfterEach
-    void close() {
+    void close() throws Exception {
         backends.forEach(LockBackend::close);
         admin.close();
+        server.awaitNoClients();
     }
 
     private LockBackend open(String query) throws Exception {
@@ -124,14 +127,54 @@ class RedisStoredLayoutIT {
     @Test
     void releasePublishesOnTheChannelOfTheFirstWaiter() throws Exception {
         Hold hold = acquire(open(""), "x", "client.1");
-        admin.append("holdfast:lock:x", ",waiter");
+        admin.append("holdfast:lock:x", ",waiter,+60000");
         try (Jedis waiter = server.admin()) {
             Connection subscribed = subscribe(waiter, "holdfast:lock:x:waiter");
             assertThat(hold.release(deadline())).isEqualTo(ReleaseOutcome.RELEASED);
-            // The reservation lasts 200 ms, so it may have expired already.
-            assertThat(admin.get("holdfast:lock:x")).isIn(",waiter", null);
+            assertThat(admin.get("holdfast:lock:x")).isEqualTo(",waiter,+60000");
             assertThat(nextMessage(subscribed)).isEqualTo(List.of("message", "holdfast:lock:x:waiter", "0"));
         }
+    }
+
+    /** An earlier release stores a waiter's request behind "!", and repeats the request when it receives "0". */
+    @Test
+    void aWaiterWithAStoredRequestKeepsItsPositionAndIsWoken() throws Exception {
+        LockBackend backend = open("");
+        Hold hold = acquire(backend, "x", "client.1");
+        String now = admin.time().get(0) + "000";
+        String queue = ",old,+60000,!7;" + now + ";0123abcd;time;;old.1;30000";
+        admin.append("holdfast:lock:x", ",gone,!3;" + now + ";;;;gone.1;30000" + queue);
+        LockBackend next = open("");
+        ((ReleaseSignals) next).subscribe("x", () -> {}, deadline());
+        String client = admin.pubsubChannels("holdfast:lock:x:*").get(0).substring("holdfast:lock:x:".length());
+        assertThat(next.acquire(attempt("x", "next.1"), deadline())).isInstanceOf(AcquireResult.Busy.class);
+
+        try (Jedis waiter = server.admin()) {
+            Connection subscribed = subscribe(waiter, "holdfast:lock:x:old");
+            assertThat(((Inspection) backend).inspect("x", deadline()).waiters())
+                    .contains(List.of("old", client));
+            assertThat(hold.release(deadline())).isEqualTo(ReleaseOutcome.RELEASED);
+            assertThat(nextMessage(subscribed)).isEqualTo(List.of("message", "holdfast:lock:x:old", "0"));
+            assertThat(admin.get("holdfast:lock:x")).startsWith(queue + "," + client);
+            assertThat(next.acquire(attempt("x", "next.1"), deadline())).isInstanceOf(AcquireResult.Busy.class);
+        }
+
+        Wait.until("the first waiter has left", () -> server.channels() == 1);
+        acquire(next, "x", "next.1");
+        assertThat(admin.get("holdfast:lock:x")).matches("next\\.1:\\d+");
+    }
+
+    /** An earlier release publishes "1" to the client that is next in line, and a request ID with a token. */
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "1", "7 1800000000000000"})
+    void everyMessageWakesTheWaiterAndGrantsNothing(String message) throws Exception {
+        admin.set("holdfast:lock:x", "old.7:41", SetParams.setParams().px(60_000));
+        LockBackend backend = open("");
+        AtomicInteger signals = new AtomicInteger();
+        ((ReleaseSignals) backend).subscribe("x", signals::incrementAndGet, deadline());
+        admin.publish(admin.pubsubChannels("holdfast:lock:x:*").get(0), message);
+        Wait.until("the waiter is notified", () -> signals.get() == 1);
+        assertThat(backend.acquire(attempt("x", "client.1"), deadline())).isInstanceOf(AcquireResult.Busy.class);
     }
 
     @Test

@@ -1,5 +1,5 @@
 -- Gives this node's vote for a lock to an owner, unless another owner has it or another client waits ahead.
--- Idempotent. Follows acquire-uncontended.lua and queue.lua.
+-- Idempotent. Needs queue.lua.
 --
 -- KEYS[1]  the vote: "<owner ID>:<attempt>" with a time to live, or absent
 -- KEYS[2]  the marker that revoke.lua sets for this owner

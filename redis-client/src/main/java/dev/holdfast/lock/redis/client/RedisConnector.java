@@ -3,7 +3,6 @@ package dev.holdfast.lock.redis.client;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import java.util.List;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,14 +51,7 @@ public interface RedisConnector extends ScriptRunner {
     Subscription subscribe(String channel, Runnable signal, long deadline)
             throws BackendException, InterruptedException;
 
-    /**
-     * Like {@link #subscribe}, but passes the text of each message to the listener. The text is empty if messages may
-     * have been missed, or if the connector cannot read it; the subscriber then asks the server instead.
-     */
-    default Subscription listen(String channel, Consumer<String> listener, long deadline)
-            throws BackendException, InterruptedException {
-        return subscribe(channel, () -> listener.accept(""), deadline);
-    }
+    
 
     /** Returns whether the channel's messages are being received; false while the subscriber connection is down. */
     boolean isSubscribed(String channel);

@@ -19,7 +19,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Implements {@link NodeConnector} with an asynchronous client library, pipelining all requests on one connection. */
@@ -271,13 +270,7 @@ public final class AsyncConnector implements NodeConnector {
     @Override
     public Subscription subscribe(String channel, Runnable signal, long deadline)
             throws BackendException, InterruptedException {
-        return listen(channel, message -> signal.run(), deadline);
-    }
-
-    @Override
-    public Subscription listen(String channel, Consumer<String> listener, long deadline)
-            throws BackendException, InterruptedException {
-        return subscriber.subscribe(channel, listener, deadline);
+        return subscriber.subscribe(channel, message -> signal.run(), deadline);
     }
 
     @Override

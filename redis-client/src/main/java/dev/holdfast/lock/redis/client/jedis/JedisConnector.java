@@ -14,7 +14,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
@@ -238,13 +237,7 @@ public final class JedisConnector implements NodeConnector {
     @Override
     public Subscription subscribe(String channel, Runnable signal, long deadline)
             throws BackendException, InterruptedException {
-        return listen(channel, message -> signal.run(), deadline);
-    }
-
-    @Override
-    public Subscription listen(String channel, Consumer<String> listener, long deadline)
-            throws BackendException, InterruptedException {
-        return subscriber.subscribe(channel, listener, deadline);
+        return subscriber.subscribe(channel, message -> signal.run(), deadline);
     }
 
     @Override

@@ -13,7 +13,6 @@ import dev.holdfast.lock.spi.TimeSource;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -155,13 +154,7 @@ public final class RoutedConnector implements RedisConnector {
     @Override
     public Subscription subscribe(String channel, Runnable signal, long deadline)
             throws BackendException, InterruptedException {
-        return listen(channel, message -> signal.run(), deadline);
-    }
-
-    @Override
-    public Subscription listen(String channel, Consumer<String> listener, long deadline)
-            throws BackendException, InterruptedException {
-        return subscriptions.listen(channel, listener, deadline);
+        return subscriptions.subscribe(channel, signal, deadline);
     }
 
     @Override

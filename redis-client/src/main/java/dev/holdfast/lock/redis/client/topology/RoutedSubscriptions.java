@@ -11,7 +11,6 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 
 /**
  * Keeps each subscription at the primary that owns its channel's slot. A release counts only that server's subscribers
@@ -34,7 +33,7 @@ final class RoutedSubscriptions {
         mover = new SerialTask(time, () -> Queries.run(this::moveAll));
     }
 
-    Subscription listen(String channel, Consumer<String> listener, long deadline)
+    Subscription subscribe(String channel, Runnable listener, long deadline)
             throws BackendException, InterruptedException {
         int slot = HashSlots.slot(channel);
         Entry entry =
@@ -46,10 +45,10 @@ final class RoutedSubscriptions {
         return entry;
     }
 
-    private Placement place(InetSocketAddress server, String channel, Consumer<String> listener, long deadline)
+    private Placement place(InetSocketAddress server, String channel, Runnable listener, long deadline)
             throws BackendException, InterruptedException {
         NodeConnector node = router.nodes().get(server);
-        return new Placement(server, node, node.listen(channel, listener, deadline));
+        return new Placement(server, node, node.subscribe(channel, listener, deadline));
     }
 
     boolean isSubscribed(String channel) {
@@ -66,7 +65,7 @@ final class RoutedSubscriptions {
 
     private void moveAll() throws InterruptedException {
         // The waiters retry at the new owner at once, and poll until their subscriptions have arrived.
-        entries.values().stream().filter(entry -> !entry.isAtOwner()).forEach(entry -> entry.listener.accept(""));
+        entries.values().stream().filter(entry -> !entry.isAtOwner()).forEach(entry -> entry.listener.run());
         Set<InetSocketAddress> failed = new HashSet<>();
         for (Entry entry : entries.values()) {
             InetSocketAddress owner = router.latest().ownerOf(entry.slot);
@@ -74,7 +73,7 @@ final class RoutedSubscriptions {
                 try {
                     entry.replace(place(owner, entry.channel, entry.listener, time.nanoTime() + operationTimeout));
                     // A release may have dropped this waiter from the queue in the meantime.
-                    entry.listener.accept("");
+                    entry.listener.run();
                 } catch (BackendException e) {
                     // The router's next poll repeats the attempt.
                     failed.add(owner);
@@ -86,12 +85,12 @@ final class RoutedSubscriptions {
     private final class Entry implements Subscription {
         private final String channel;
         private final int slot;
-        private final Consumer<String> listener;
+        private final Runnable listener;
         private volatile Placement placement;
         private volatile boolean displaced;
         private boolean closed;
 
-        Entry(String channel, int slot, Consumer<String> listener, Placement placement) {
+        Entry(String channel, int slot, Runnable listener, Placement placement) {
             this.channel = channel;
             this.slot = slot;
             this.listener = listener;

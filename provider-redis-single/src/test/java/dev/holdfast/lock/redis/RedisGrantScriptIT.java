@@ -11,8 +11,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
-/** Tests that acquire-uncontended.lua checks the server and mints tokens like grant.lua. */
-class RedisUncontendedGrantIT {
+/** Tests that the acquire script itself checks the server and mints the token. */
+class RedisGrantScriptIT {
     private static final String KEY = "holdfast:lock:x";
     private static final String COUNTER = "holdfast:token";
     private static final long PAST = 1_500_000_000_000_000L;
@@ -34,7 +34,7 @@ class RedisUncontendedGrantIT {
         return server.eval(
                 new String(script.source(), StandardCharsets.UTF_8),
                 List.of(KEY, COUNTER),
-                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":", "direct", ""));
+                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":"));
     }
 
     private static String replicationId(Jedis server) {
