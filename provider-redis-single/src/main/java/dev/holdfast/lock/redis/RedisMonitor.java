@@ -6,9 +6,9 @@ import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisTopology;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend.Observed;
-import dev.holdfast.lock.spi.Lookout;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.ProbeCache;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -33,9 +33,8 @@ final class RedisMonitor {
     private final String server;
     private final TimeSource time;
     private final Runnable processChanged;
-    private final Lookout lookout;
+    private final ProbeCache<Snapshot> cache;
 
-    private volatile Snapshot latest;
     private volatile long replicatedUntil;
 
     /**
@@ -60,8 +59,7 @@ final class RedisMonitor {
                 .flatMap(probe -> evaluate(probe).warnings().stream())
                 .distinct()
                 .forEach(warning -> LOG.log(System.Logger.Level.WARNING, server + ": " + warning));
-        latest = weakest(probes);
-        lookout = new Lookout(time, latest.observed(), this::probeAgain);
+        cache = new ProbeCache<>(time, weakest(probes), Snapshot::observed, this::probeAgain);
     }
 
     private long deadline() {
@@ -104,18 +102,16 @@ final class RedisMonitor {
 
     /** Starts probing in the background. */
     void start() {
-        connector.onConnectionChange(lookout::again);
-        lookout.probePeriodically();
+        connector.onConnectionChange(cache::invalidate);
+        cache.probePeriodically();
     }
 
     Snapshot snapshot() {
-        return latest;
+        return cache.snapshot();
     }
 
     Observed observed() {
-        // This call makes Lookout probe more often while the guarantees differ from those at open.
-        var unused = lookout.observed();
-        return latest.observed();
+        return cache.observed();
     }
 
     /**
@@ -124,11 +120,11 @@ final class RedisMonitor {
      * @throws BackendException with kind UNAVAILABLE if no probe succeeds before the deadline
      */
     void refresh(Snapshot stale, long deadline) throws BackendException, InterruptedException {
-        if (!latest.probe().replicationId().equals(stale.probe().replicationId())) {
+        if (!snapshot().probe().replicationId().equals(stale.probe().replicationId())) {
             return;
         }
-        lookout.again();
-        if (!lookout.awaitProbe(deadline)) {
+        cache.invalidate();
+        if (!cache.awaitProbe(deadline)) {
             throw RedisErrors.notSent(
                     server,
                     "the server has restarted or its replication has changed, and it could not be probed in time",
@@ -136,22 +132,20 @@ final class RedisMonitor {
         }
     }
 
-    private Observed probeAgain() throws BackendException, InterruptedException {
-        Snapshot previous = latest;
+    private void probeAgain() throws BackendException, InterruptedException {
+        Snapshot previous = snapshot();
         List<RedisProbe> probes = new ArrayList<>();
         for (RedisConnector primary : connector.primaries(deadline())) {
             probes.add(previous.probe().next(primary, deadline()));
         }
         Snapshot next = weakest(probes);
-        // The engine detects a change by object identity.
-        latest = next.observed().equals(previous.observed()) ? new Snapshot(next.probe(), previous.observed()) : next;
+        cache.publish(next);
         if (!next.probe().replicationId().equals(previous.probe().replicationId())) {
             if (hasMoved(previous.probe(), next.probe())) {
                 connector.reconnect();
             }
             processChanged.run();
         }
-        return next.observed();
     }
 
     /** Returns whether the address may lead to a promoted replica, while older connections still reach its primary. */
@@ -169,6 +163,6 @@ final class RedisMonitor {
     }
 
     void close() {
-        lookout.close();
+        cache.close();
     }
 }

@@ -6,7 +6,6 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -15,8 +14,7 @@ import org.jspecify.annotations.Nullable;
  * not expire. One caller uses an entry at a time.
  */
 final class RedisQueueEntry implements AcquireResult.Place {
-    /** The time that a request gets if it is sent close to the end of the wait. */
-    private static final long GRACE = Duration.ofMillis(120).toNanos();
+    
 
     /** What all entries of a client share. */
     record Context(
@@ -57,10 +55,9 @@ final class RedisQueueEntry implements AcquireResult.Place {
         attempt.onCancel(() -> cancelled.complete(null));
         try {
             while (awaitNextRequest(deadline)) {
-                long now = time.nanoTime();
                 // The request consumes the notification. If it is interrupted, the next caller must repeat it at once.
-                pollAt = now;
-                long requestDeadline = now + Math.min(context.operationTimeout(), Math.max(deadline - now, GRACE));
+                pollAt = time.nanoTime();
+                long requestDeadline = Deadlines.forQueueRequest(time, deadline, context.operationTimeout());
                 AcquireResult result = context.queue().acquire(attempt, requestDeadline);
                 if (!(result instanceof AcquireResult.Busy busy)) {
                     return result;
@@ -69,7 +66,7 @@ final class RedisQueueEntry implements AcquireResult.Place {
             }
             return new AcquireResult.Queued(this);
         } catch (BackendException e) {
-            long maxSilence = Math.max(context.operationTimeout(), maxPollInterval + 2 * GRACE);
+            long maxSilence = Math.max(context.operationTimeout(), maxPollInterval + 2 * Deadlines.QUEUE_GRACE_NANOS);
             if (!Deadlines.waitEndsAsBusy(time, e, deadline, lastResponseAt, maxSilence)) {
                 throw e;
             }
