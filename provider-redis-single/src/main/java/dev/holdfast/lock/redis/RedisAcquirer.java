@@ -107,10 +107,10 @@ final class RedisAcquirer {
         return new AcquireResult.Busy(Duration.ofMillis(ttl < 0 ? maxSleep : Math.min(ttl + 1, maxSleep)));
     }
 
-    Optional<AcquireResult.Granted> handOver(RedisHold from, AcquireAttempt to, long deadline)
+    Optional<AcquireResult.Granted> handOff(RedisHold from, AcquireAttempt to, long deadline)
             throws BackendException, InterruptedException {
         store.failoverCheck().forget(from.ownerId());
-        Reply reply = runGrantScript(keys.layout().handOver, to, deadline, List.of(from.ownerId()));
+        Reply reply = runGrantScript(keys.layout().handoff, to, deadline, List.of(from.ownerId()));
         return reply.value() instanceof Long ? Optional.empty() : Optional.of(granted(to, reply));
     }
 

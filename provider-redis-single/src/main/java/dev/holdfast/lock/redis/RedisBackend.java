@@ -92,7 +92,7 @@ sealed class RedisBackend implements LockBackend, ReleaseSignals, RenewTogether,
     @Override
     public Optional<AcquireResult.Granted> handOver(Hold from, AcquireAttempt to, long deadline)
             throws BackendException, InterruptedException {
-        return acquirer.handOver((RedisHold) from, to, deadline);
+        return acquirer.handOff((RedisHold) from, to, deadline);
     }
 
     @Override

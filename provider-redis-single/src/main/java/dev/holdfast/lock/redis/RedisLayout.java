@@ -47,7 +47,7 @@ enum RedisLayout {
     
 
     final RedisScript acquire;
-    final RedisScript handOver;
+    final RedisScript handoff;
     final RedisScript release;
     final RedisScript renew;
     final RedisScript expire;
@@ -57,7 +57,7 @@ enum RedisLayout {
     RedisLayout(String scriptPrefix, RedisScript acquire, RedisScript release) {
         this.acquire = acquire;
         this.release = release;
-        handOver = new RedisScript(RedisLayout.class, scriptPrefix + "handover", 2, "server", "grant");
+        handoff = new RedisScript(RedisLayout.class, scriptPrefix + "handoff", 2, "server", "grant");
         renew = new RedisScript(RedisLayout.class, scriptPrefix + "renew", 1).withPriority();
         expire = new RedisScript(RedisLayout.class, scriptPrefix + "expire", 1);
         check = new RedisScript(RedisLayout.class, scriptPrefix + "check", 1);

@@ -140,7 +140,7 @@ class RedisTokensIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"holdfast", "redisson"})
-    void aHandoverMintsExactlyOneToken(String layout) throws Exception {
+    void aHandoffMintsExactlyOneToken(String layout) throws Exception {
         TestServer server = TestServer.shared();
         LockBackend backend = new RedisLockProvider().open(server.options("?layout=" + layout), Wait.TIME);
         try (Jedis admin = server.admin()) {

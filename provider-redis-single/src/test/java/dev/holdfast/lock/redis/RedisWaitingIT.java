@@ -52,7 +52,7 @@ class RedisWaitingIT {
     }
 
     @Test
-    void twoClientsExcludeEachOtherAndAHandOffIsPrompt() throws Exception {
+    void twoClientsExcludeEachOtherAndAHandoffIsPrompt() throws Exception {
         LockClient a = client();
         LockClient b = client();
         List<Duration> gaps = new ArrayList<>();
@@ -241,7 +241,7 @@ class RedisWaitingIT {
         for (CompletableFuture<Boolean> wait : waits) {
             assertThat(soon(wait)).isTrue();
         }
-        // At least four of five grants are one-request handovers. The others cost an acquire, a release and a failed
+        // At least four of five grants are one-request handoffs. The others cost an acquire, a release and a failed
         // attempt.
         assertThat(server.calls("evalsha")).isLessThanOrEqualTo(400L);
     }

@@ -24,7 +24,7 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** A polling Redis backend with tokens and handover. {@link SeededCommands} contains its bugs. */
+/** A polling Redis backend with tokens and handoff. {@link SeededCommands} contains its bugs. */
 final class SeededBackend implements LockBackend, HandOver {
     private static final Observed OBSERVED = new Observed(SeededProvider.GUARANTEES, List.of());
     private static final long MIN_LEASE_MILLIS = 50;
@@ -72,7 +72,7 @@ final class SeededBackend implements LockBackend, HandOver {
     @Override
     public Optional<AcquireResult.Granted> handOver(Hold from, AcquireAttempt to, long deadline)
             throws BackendException {
-        return grant(to, deadline, commands -> commands.handOver(((SeededHold) from).attempt.id(), to.lease()));
+        return grant(to, deadline, commands -> commands.handOff(((SeededHold) from).attempt.id(), to.lease()));
     }
 
     @Override

@@ -144,18 +144,18 @@ final class SeededCommands {
     }
 
     /** Takes the lock over from the previous owner. Returns the token, or 0 if that owner had lost the lock. */
-    long handOver(String from, Duration lease) {
+    long handOff(String from, Duration lease) {
         long millis = lease.toMillis();
         String swap = IF_OWNER + "redis.call('set', KEYS[1], ARGV[1]%s) return 1";
         return switch (variant) {
-            case HANDOVER_GET_THEN_SET -> isOwner(from) ? eval(GRANT, millis, from) : 0;
-            case HANDOVER_DEL_THEN_SET -> eval(DELETE, 0, from) > 0 ? eval(GRANT, millis, from) : 0;
-            case HANDOVER_SET_THEN_EXPIRE ->
+            case HANDOFF_GET_THEN_SET -> isOwner(from) ? eval(GRANT, millis, from) : 0;
+            case HANDOFF_DEL_THEN_SET -> eval(DELETE, 0, from) > 0 ? eval(GRANT, millis, from) : 0;
+            case HANDOFF_SET_THEN_EXPIRE ->
                 eval(swap.formatted(""), millis, from) > 0 ? eval(IF_OWNER + GRANT, millis, id) : 0;
-            case HANDOVER_THEN_TOKEN ->
+            case HANDOFF_THEN_TOKEN ->
                 eval(swap.formatted(", 'px', ARGV[2]"), millis, from) > 0 ? redis.incr(counter) : 0;
-            case HANDOVER_TRUNCATES_TO_SECONDS -> eval(IF_OWNER + GRANT, lease.toSeconds() * 1000, from);
-            case HANDOVER_TIMESTAMP_AFTER_RESPONSE -> timestampedAfter(eval(IF_OWNER + GRANT, millis, from));
+            case HANDOFF_TRUNCATES_TO_SECONDS -> eval(IF_OWNER + GRANT, lease.toSeconds() * 1000, from);
+            case HANDOFF_TIMESTAMP_AFTER_RESPONSE -> timestampedAfter(eval(IF_OWNER + GRANT, millis, from));
             default -> eval(REGRANT + IF_OWNER + GRANT, millis, from);
         };
     }

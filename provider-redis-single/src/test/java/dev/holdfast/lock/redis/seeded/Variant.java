@@ -30,18 +30,18 @@ enum Variant {
     RELEASE_GET_THEN_EXPIRE("G8_releaseRacesWithRevocation", "request 2 of a release", "two holders"),
     RELEASE_GETDEL_THEN_RESTORE("G8_releaseRacesWithExpiry", "request 1 of a release", "two holders"),
 
-    HANDOVER_GET_THEN_SET("G8_handoffRacesWithExpiry", "request 2 of a handoff", "was delivered"),
-    HANDOVER_DEL_THEN_SET("G8_handoffRacesWithExpiry", "request 2 of a handoff", "two holders"),
-    HANDOVER_SET_THEN_EXPIRE("G8_handoffRacesWithExpiry", "request 2 of a handoff", "never expired"),
-    HANDOVER_THEN_TOKEN("G8_handoffRacesWithRevocation", "request 2 of a handoff", "larger token"),
+    HANDOFF_GET_THEN_SET("G8_handoffRacesWithExpiry", "request 2 of a handoff", "was delivered"),
+    HANDOFF_DEL_THEN_SET("G8_handoffRacesWithExpiry", "request 2 of a handoff", "two holders"),
+    HANDOFF_SET_THEN_EXPIRE("G8_handoffRacesWithExpiry", "request 2 of a handoff", "never expired"),
+    HANDOFF_THEN_TOKEN("G8_handoffRacesWithRevocation", "request 2 of a handoff", "larger token"),
 
     ACQUIRE_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after an acquire"),
     ACQUIRE_ROUNDS_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1437 ms", "after an acquire"),
     RENEW_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after a renewal"),
-    HANDOVER_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after a handoff"),
+    HANDOFF_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after a handoff"),
 
     TIMESTAMP_BETWEEN_REQUESTS("P2_distantHolderEndsBeforeANearRivalIsGranted", "latency, after an acquire"),
-    HANDOVER_TIMESTAMP_AFTER_RESPONSE("P2_distantHolderEndsBeforeANearRivalIsGranted", "latency, after a handoff"),
+    HANDOFF_TIMESTAMP_AFTER_RESPONSE("P2_distantHolderEndsBeforeANearRivalIsGranted", "latency, after a handoff"),
     CHECK_TIMESTAMP_AFTER_RESPONSE("P2_checkAndRenewalAreTimestampedBeforeTheirRequest", "Hold.check takes"),
     RENEW_TIMESTAMP_AFTER_RESPONSE("P2_checkAndRenewalAreTimestampedBeforeTheirRequest", "Hold.renew takes");
 

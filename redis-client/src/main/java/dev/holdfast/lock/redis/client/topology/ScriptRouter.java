@@ -55,7 +55,7 @@ final class ScriptRouter implements ScriptRunner {
         int slot = slot(script, call);
         InetSocketAddress server = router.ownerOf(slot, deadline);
         boolean asking = false;
-        // The rest of the time is for a one-key release, which follows a handover that cannot run.
+        // The rest of the time is for a one-key release, which follows a handoff that cannot run.
         long migrationDeadline = deadline - (deadline - time.nanoTime()) / 2;
         for (int failures = 1; ; failures++) {
             Reply reply;
