@@ -16,6 +16,7 @@ import dev.holdfast.lock.spi.ReleaseSignals;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import io.lettuce.core.RedisURI;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -110,7 +111,7 @@ class AsyncClientFaultIT {
         long from = Wait.TIME.nanoTime();
         assertThatThrownBy(() -> backend.acquire(TestAttempt.of("x"), Wait.inMillis(1200)))
                 .hasMessageContaining("did not respond");
-        assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(1700)));
+        assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofMillis(1700)));
         assertThat(grants("y")).isTrue();
     }
 

@@ -106,9 +106,10 @@ class RedisAclIT {
                     .isTrue();
             assertThat(hold.release(Wait.inMillis(2000))).isEqualTo(ReleaseOutcome.RELEASED);
             Wait.until("the waiter is notified", signal::isDone);
+            admin.configResetStat();
+            Wait.until("the subscriber has sent its keep-alive", () -> server.calls("ping") > 0);
             subscription.close();
-            // The subscriber connection sends its keep-alive after a few idle seconds.
-            Wait.pass(Duration.ofSeconds(4));
+            Wait.until("the subscription has ended", () -> server.channels() == 0);
             ((TokenCounter) backend).raiseTokensAbove(5, Wait.inMillis(2000));
             backend.close();
             assertThat((List<?>) admin.sendCommand(Command.ACL, "LOG")).isEmpty();

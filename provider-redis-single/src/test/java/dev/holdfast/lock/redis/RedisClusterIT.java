@@ -46,6 +46,7 @@ class RedisClusterIT extends ReplicatedRedisChecks<RedisCluster> {
     }
 
     @Test
+    @Tag("full")
     void theTckFindsNoViolationWhenSlotsMigrate(@TempDir Path reports) {
         assertTckFindsNoViolation(new TopologyChange.SlotMigration(deployment), reports);
     }

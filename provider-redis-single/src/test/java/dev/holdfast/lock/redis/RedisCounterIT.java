@@ -6,10 +6,12 @@ import dev.holdfast.lock.tck.Profile;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
 /** End to end: four processes with eight threads each increment one counter. */
+@Tag("full")
 class RedisCounterIT {
     private static final int PROCESSES = 4;
     private static final int THREADS = 8;

@@ -20,6 +20,7 @@ import dev.holdfast.lock.spi.QueueNext;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -147,7 +148,7 @@ class RedisFairIT {
         }
         held.close();
         Lease granted = next.acquire(X);
-        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(990), Wait.limit(from, Duration.ofMillis(2500)));
+        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(990), TimeLimits.since(from, Duration.ofMillis(2500)));
 
         try (LoggedWarnings warnings = new LoggedWarnings()) {
             AcquireResult.Place resumed = ((AcquireResult.Queued) entries.get(0)).place();

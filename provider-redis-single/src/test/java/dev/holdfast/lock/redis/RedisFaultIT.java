@@ -18,6 +18,7 @@ import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -86,7 +87,7 @@ class RedisFaultIT {
     /** Asserts the elapsed time, allowing for stalls of the machine. */
     private static void assertEndedWithin(Duration limit, long from) {
         Duration took = Wait.since(from);
-        assertThat(took).isLessThan(Wait.limit(from, limit.plus(GRACE)));
+        assertThat(took).isLessThan(TimeLimits.since(from, limit.plus(GRACE)));
     }
 
     @Test
@@ -97,7 +98,7 @@ class RedisFaultIT {
             link.hold();
             long from = Wait.TIME.nanoTime();
             fails(Kind.UNCLEAR, () -> hold.renew(LEASE, Wait.inMillis(300)));
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), Wait.limit(from, Duration.ofMillis(500)));
+            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
             // New connections get no response to their login, so no request is sent.
             assertAllFailInTime(Kind.UNAVAILABLE, backend, hold);
             link.mend();
@@ -112,7 +113,7 @@ class RedisFaultIT {
         try {
             long from = Wait.TIME.nanoTime();
             fails(Kind.UNCLEAR, () -> hold.renew(LEASE, Wait.inMillis(300)));
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), Wait.limit(from, Duration.ofMillis(500)));
+            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
             assertAllFailInTime(Kind.UNAVAILABLE, backend, hold);
         } finally {
             server.unpause();
@@ -136,7 +137,7 @@ class RedisFaultIT {
         });
         long from = Wait.TIME.nanoTime();
         BackendException e = fails(Kind.UNAVAILABLE, () -> hold.renew(LEASE, Wait.inMillis(2000)));
-        assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(500)));
+        assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofMillis(500)));
         assertThat(e).hasMessageContaining("127.0.0.1:").hasMessageContaining("refused");
     }
 
@@ -164,7 +165,7 @@ class RedisFaultIT {
                 long from = Wait.TIME.nanoTime();
                 BackendException e = catchThrowableOfType(BackendException.class, () -> open(uri));
                 assertThat(e.kind()).as(uri).isIn(Kind.UNAVAILABLE, Kind.UNCLEAR);
-                assertThat(Wait.since(from)).as(uri).isLessThan(Wait.limit(from, Duration.ofSeconds(1)));
+                assertThat(Wait.since(from)).as(uri).isLessThan(TimeLimits.since(from, Duration.ofSeconds(1)));
             }
             for (Socket filler : fillers) {
                 filler.close();

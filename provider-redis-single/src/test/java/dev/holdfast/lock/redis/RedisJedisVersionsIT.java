@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -29,6 +30,7 @@ class RedisJedisVersionsIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"5.0.2", "6.0.0", "7.0.0"})
+    @Tag("full")
     void locksWork(String version) throws Exception {
         try (JedisVersionLoader loader = new JedisVersionLoader(version);
                 LockClient holder = LockClient.open(loader.provider("redis"), server.options());

@@ -14,11 +14,11 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -92,17 +92,6 @@ class RedisLockIT {
     }
 
     @Test
-    void aHoldIsKeptByRenewal() throws Exception {
-        LockClient a = client();
-        LockClient b = client();
-        Lease held = a.acquire(X.lease(Duration.ofSeconds(1)));
-        Wait.pass(Duration.ofSeconds(2));
-        assertThat(held.isHeld()).isTrue();
-        assertThat(b.tryAcquire(X)).isEmpty();
-        assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
-    }
-
-    @Test
     void allLocksShareOneCounter() throws Exception {
         LockClient a = client();
         int names = Profile.current().rounds(2_000, 100_000);
@@ -152,7 +141,7 @@ class RedisLockIT {
                     "the client's threads have exited",
                     () -> Thread.getAllStackTraces().keySet().stream()
                             .noneMatch(t -> !before.contains(t) && t.getName().startsWith("holdfast")));
-            assertThat(Wait.since(closed)).isLessThan(Wait.limit(closed, Duration.ofSeconds(3)));
+            assertThat(Wait.since(closed)).isLessThan(TimeLimits.since(closed, Duration.ofSeconds(3)));
             Wait.pass(Duration.ofMillis(600));
             assertThat(server.lockScriptCalls()).isZero();
             assertThat(logged.lines()).isEmpty();

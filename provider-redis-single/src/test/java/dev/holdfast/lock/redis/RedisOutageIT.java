@@ -17,6 +17,7 @@ import dev.holdfast.lock.Require;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -126,7 +127,7 @@ class RedisOutageIT {
             long from = Wait.TIME.nanoTime();
             assertThatThrownBy(() -> a.tryAcquire(X.waitUpTo(Duration.ofSeconds(1))))
                     .isInstanceOf(LockUnavailableException.class);
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(990), Wait.limit(from, Duration.ofMillis(1300)));
+            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(990), TimeLimits.since(from, Duration.ofMillis(1300)));
             assertThatThrownBy(() -> a.tryAcquire(X)).isInstanceOf(LockUnavailableException.class);
             link.mend();
             Wait.until("the client works again", () -> works(a));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -56,7 +57,7 @@ class RedisProcessIT {
         for (int i = 0; i < Profile.current().rounds(4, 10); i++) {
             try (ChildJvm child = new ChildJvm(ExitMain.class, Integer.toString(server.port()), "exit" + i)) {
                 child.await("returning");
-                assertThat(child.endsWithin(Duration.ofSeconds(2))).isTrue();
+                assertThat(child.endsWithin(TimeLimits.since(Wait.TIME.nanoTime(), Duration.ofSeconds(2)))).isTrue();
             }
         }
     }

@@ -12,6 +12,7 @@ import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.redis.client.jedis.SharedConnectionPool;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -147,7 +148,7 @@ class RedisSharedJedisIT {
                 for (int i = 0; i < 3; i++) {
                     long from = Wait.TIME.nanoTime();
                     assertThatThrownBy(() -> a.tryAcquire(X)).isInstanceOf(LockUnavailableException.class);
-                    assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(550)));
+                    assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofMillis(550)));
                 }
             } finally {
                 server.unpause();

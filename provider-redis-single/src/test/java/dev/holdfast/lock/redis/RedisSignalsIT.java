@@ -14,6 +14,7 @@ import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientType;
@@ -199,6 +201,7 @@ class RedisSignalsIT {
     }
 
     @Test
+    @Tag("full")
     void aSilentlyDeadConnectionIsDetectedAndAnIdleOneIsKept() throws Exception {
         AtomicInteger x = new AtomicInteger();
         AtomicInteger quiet = new AtomicInteger();
@@ -210,7 +213,7 @@ class RedisSignalsIT {
             long from = Wait.TIME.nanoTime();
             link.hold();
             Wait.until("the silence is noticed", () -> x.get() > 0);
-            assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofSeconds(9)));
+            assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofSeconds(9)));
             link.mend();
             Wait.until("subscribed again", () -> channels() == 2);
             Wait.pass(Duration.ofSeconds(8).minus(Wait.since(from)));
@@ -230,7 +233,7 @@ class RedisSignalsIT {
         long from = Wait.TIME.nanoTime();
         BackendException e = catchThrowableOfType(
                 BackendException.class, () -> ((ReleaseSignals) waiter).subscribe("x", () -> {}, Wait.inMillis(300)));
-        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), Wait.limit(from, Duration.ofMillis(500)));
+        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
         assertThat(e.kind()).isEqualTo(BackendException.Kind.UNAVAILABLE);
         link.mend();
         AtomicInteger x = new AtomicInteger();

@@ -6,15 +6,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.redis.client.Reservations;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,18 +54,28 @@ class RedisStarvationIT {
         }
     }
 
-    /** Starts a waiter, and returns when its request after the subscription has had time to arrive. */
+    /** Starts a waiter, and returns when it is subscribed and queued with a reservation that covers its latency. */
     private CompletableFuture<Optional<Lease>> startWaiter(LockClient client, Duration wait, long latencyMillis)
             throws Exception {
         CompletableFuture<Optional<Lease>> waiter = Background.start(() -> client.tryAcquire(X.waitUpTo(wait)));
         Wait.until("the waiter has subscribed", () -> channels() == 1);
-        Wait.pass(Duration.ofMillis(100 + 3 * latencyMillis));
+        Wait.until("the waiter is queued", () -> queuedReservation() >= Math.max(1, 8 * latencyMillis));
         return waiter;
+    }
+
+    /** Returns the milliseconds that the only waiter has asked for in either layout, or 0 if it is not queued. */
+    private long queuedReservation() {
+        try (Jedis admin = server.admin()) {
+            String queue = admin.get("holdfast:queue:lock:x") + " " + admin.get("holdfast:lock:x");
+            Matcher millis = Pattern.compile("(?:,\\d+:[^:]+:|,\\+)(\\d+)").matcher(queue);
+            return millis.find() ? Long.parseLong(millis.group(1)) : queue.contains(",") ? Reservations.MIN_MILLIS : 0;
+        }
     }
 
     @ParameterizedTest
     @CsvSource({"holdfast,2,0", "holdfast,150,0", "holdfast,150,20", "redisson,2,0", "redisson,150,0", "redisson,150,20"
     })
+    @Tag("full")
     void aLoopingClientDoesNotStarveADistantWaiter(String layout, long latencyMillis, long loopWaitSeconds)
             throws Exception {
         LockClient looping = near(layout);
@@ -84,6 +99,7 @@ class RedisStarvationIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"holdfast", "redisson"})
+    @Tag("full")
     void aPartitionedWaiterDoesNotMakeTryAcquireFail(String layout) throws Exception {
         LockClient holder = near(layout);
         Lease held = holder.acquire(X);
@@ -109,6 +125,6 @@ class RedisStarvationIT {
         });
         assertThat(Wait.since(from))
                 .as("less than the time to live of a queue")
-                .isLessThan(Wait.limit(from, Duration.ofSeconds(2)));
+                .isLessThan(TimeLimits.since(from, Duration.ofSeconds(2)));
     }
 }

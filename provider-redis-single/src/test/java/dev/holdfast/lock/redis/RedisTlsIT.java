@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.assertj.core.util.Throwables;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -129,6 +130,7 @@ class RedisTlsIT {
     }
 
     @Test
+    @Tag("full")
     void presentsTheClientCertificate() throws Exception {
         try (TestServer server = server(trusted.issue("asking", "localhost"), foreign, true)) {
             String trust = "?tls=true&tls-ca=" + trusted.certificate();
@@ -158,6 +160,7 @@ class RedisTlsIT {
     }
 
     @Test
+    @Tag("full")
     void aHandshakeThatHangsEndsInTime() throws Exception {
         try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             LockOptions options = LockOptions.parse(

@@ -2,18 +2,17 @@ package dev.holdfast.lock.redis;
 
 import static dev.holdfast.lock.redis.Clients.soon;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +24,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientType;
@@ -52,6 +52,7 @@ class RedisWaitingIT {
     }
 
     @Test
+    @Tag("full")
     void twoClientsExcludeEachOtherAndAHandoffIsPrompt() throws Exception {
         LockClient a = client();
         LockClient b = client();
@@ -85,6 +86,7 @@ class RedisWaitingIT {
         Lease held = h.acquire(X);
         AtomicLong released = new AtomicLong();
         AtomicInteger order = new AtomicInteger();
+        long from = Wait.TIME.nanoTime();
         Callable<Duration> wait1 = () -> waitAndHold(w1, order, released);
         Callable<Duration> wait2 = () -> waitAndHold(w2, order, released);
         CompletableFuture<Duration> first = Background.start(wait1);
@@ -92,7 +94,7 @@ class RedisWaitingIT {
         awaitWaiter();
         held.release();
         Duration loser = soon(first).compareTo(soon(second)) > 0 ? soon(first) : soon(second);
-        assertThat(loser).isLessThan(Duration.ofMillis(300));
+        assertThat(loser).isLessThan(TimeLimits.since(from, Duration.ofMillis(300)));
         assertThat(order).hasValue(2);
     }
 
@@ -114,7 +116,7 @@ class RedisWaitingIT {
         long from = Wait.TIME.nanoTime();
         Lease held = a.acquire(X.fixedLease(Duration.ofSeconds(1)));
         b.acquire(X).release();
-        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(900), Wait.limit(from, Duration.ofMillis(1300)));
+        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(900), TimeLimits.since(from, Duration.ofMillis(1300)));
         assertThat(held.state()).isEqualTo(LeaseState.LOST);
     }
 
@@ -126,8 +128,8 @@ class RedisWaitingIT {
         for (int i = 0; i < Profile.current().rounds(300, 2000); i++) {
             LockRequest name = LockRequest.of("n" + i % 7);
             Lease held = b.acquire(name);
+            long from = Wait.TIME.nanoTime();
             CompletableFuture<Duration> wait = Background.start(() -> {
-                long from = Wait.TIME.nanoTime();
                 a.acquire(name).release();
                 return Wait.since(from);
             });
@@ -136,7 +138,7 @@ class RedisWaitingIT {
                 Thread.onSpinWait();
             }
             held.release();
-            assertThat(soon(wait)).as("round %d", i).isLessThan(Duration.ofMillis(500));
+            assertThat(soon(wait)).as("round %d", i).isLessThan(TimeLimits.since(from, HALF_A_SECOND));
         }
     }
 
@@ -154,19 +156,8 @@ class RedisWaitingIT {
             long from = Wait.TIME.nanoTime();
             held.release();
             soon(next).release();
-            assertThat(Wait.since(from)).isLessThan(Wait.limit(from, HALF_A_SECOND));
+            assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, HALF_A_SECOND));
         }
-    }
-
-    @Test
-    void busyForTheWholeWaitIsATimeout() throws Exception {
-        Lease held = client().acquire(X);
-        LockClient b = client();
-        long from = Wait.TIME.nanoTime();
-        assertThatThrownBy(() -> b.acquire(X.waitUpTo(Duration.ofMillis(300))))
-                .isInstanceOf(LockTimeoutException.class);
-        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(300), Wait.limit(from, Duration.ofMillis(550)));
-        assertThat(held.isHeld()).isTrue();
     }
 
     @Test

@@ -14,6 +14,7 @@ import dev.holdfast.lock.redis.client.redisson.RedissonConnectors;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import io.netty.resolver.AbstractAddressResolver;
 import io.netty.resolver.AddressResolver;
 import io.netty.resolver.AddressResolverGroup;
@@ -88,14 +89,14 @@ class RedissonClientIT {
         long from = Wait.TIME.nanoTime();
         assertThat(first.release()).isEqualTo(ReleaseOutcome.RELEASED);
         Lease got = second.get(5, TimeUnit.SECONDS);
-        assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(500)));
+        assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofMillis(500)));
         assertThat(got.token()).isGreaterThan(first.token());
         CompletableFuture<Lease> third = Background.start(() -> locks.acquire(X));
         awaitWaiter();
         from = Wait.TIME.nanoTime();
         got.close();
         try (Lease again = third.get(5, TimeUnit.SECONDS)) {
-            assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(500)));
+            assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofMillis(500)));
             assertThat(again.token()).isGreaterThan(got.token());
         }
     }
@@ -226,7 +227,7 @@ class RedissonClientIT {
             long from = Wait.TIME.nanoTime();
             held.close();
             try (Lease got = next.get(5, TimeUnit.SECONDS)) {
-                assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofMillis(500)));
+                assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofMillis(500)));
                 assertThat(got.token()).isGreaterThan(held.token());
             }
         } finally {

@@ -16,6 +16,7 @@ import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -29,6 +30,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -105,7 +107,7 @@ class RedissonLayoutIT {
             long freed = Wait.TIME.nanoTime();
             assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
             assertThat(Duration.ofNanos(granted.get(20, TimeUnit.SECONDS) - freed))
-                    .isLessThan(SOON);
+                    .isLessThan(TimeLimits.since(freed, SOON));
         }
     }
 
@@ -125,7 +127,7 @@ class RedissonLayoutIT {
             long freed = Wait.TIME.nanoTime();
             rlock.unlock();
             Lease got = next.get(20, TimeUnit.SECONDS);
-            assertThat(Wait.since(freed)).isLessThan(Wait.limit(freed, SOON));
+            assertThat(Wait.since(freed)).isLessThan(TimeLimits.since(freed, SOON));
             got.close();
         }
     }
@@ -166,6 +168,7 @@ class RedissonLayoutIT {
 
     /** Redisson unsubscribes from a channel when its own last waiter leaves. */
     @Test
+    @Tag("full")
     void aRedissonWaiterThatGivesUpDoesNotEndTheSubscription() throws Exception {
         Lease held = onJedis.acquire(LockRequest.of("x"));
         CompletableFuture<Lease> next = Background.start(() -> onRedisson.acquire(LockRequest.of("x")));
@@ -177,7 +180,7 @@ class RedissonLayoutIT {
         long freed = Wait.TIME.nanoTime();
         held.close();
         next.get(20, TimeUnit.SECONDS).close();
-        assertThat(Wait.since(freed)).isLessThan(Wait.limit(freed, Duration.ofMillis(400)));
+        assertThat(Wait.since(freed)).isLessThan(TimeLimits.since(freed, Duration.ofMillis(400)));
     }
 
     @Test

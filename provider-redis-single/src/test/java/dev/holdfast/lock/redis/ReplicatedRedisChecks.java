@@ -116,6 +116,7 @@ abstract class ReplicatedRedisChecks<D extends RedisDeployment> {
     }
 
     @Test
+    @Tag("full")
     void theTckPassesFailoversAndReportsTwoHolders(@TempDir Path reports) throws Exception {
         assertThat(FaultCheck.run(new ReplicatedRedisHarness(deployment), Fault.FAILOVER, reports))
                 .isEmpty();

@@ -54,6 +54,7 @@ class SharedClientCredentialsIT {
     }
 
     @Test
+    @Tag("full")
     void lettuceOnACluster() throws Exception {
         run("Lettuce", CURRENT, "CLUSTER", true);
         run("Lettuce", CURRENT, "CLUSTER", false);

@@ -38,6 +38,7 @@ class SharedClientMatrixIT {
 
     @ParameterizedTest(name = "{0} on {1}")
     @CsvSource({"Lettuce, SINGLE", "Lettuce, SENTINEL", "Redisson, CLUSTER", "RedisClusterClient, CLUSTER"})
+    @Tag("full")
     void currentVersions(String type, String topology) throws Exception {
         run(SharedClientScenario.class, loader(type, CURRENT), type, topology, false, healthyServers(topology));
     }

@@ -6,8 +6,11 @@ import dev.holdfast.lock.redis.client.RedisNames;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.testing.Wait;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -18,6 +21,8 @@ import redis.clients.jedis.params.SetParams;
 final class RedisNodes implements AutoCloseable {
     /** Longer than every lease in these tests. */
     private static final String MAX_LEASE = "100s";
+
+    private static final Map<Integer, RedisNodes> SHARED = new ConcurrentHashMap<>();
 
     private final List<Node> nodes;
     private final List<AgedNode> aged;
@@ -32,6 +37,15 @@ final class RedisNodes implements AutoCloseable {
     static RedisNodes of(int count, String... settings) {
         return new RedisNodes(
                 Stream.generate(() -> container(settings)).limit(count).toList());
+    }
+
+    /** Returns the default servers that all test classes of this JVM share. */
+    static RedisNodes shared(int count) {
+        return SHARED.computeIfAbsent(count, RedisNodes::of);
+    }
+
+    boolean isShared() {
+        return SHARED.containsValue(this);
     }
 
     /** Returns a server without snapshots that is not started yet. */
@@ -88,6 +102,18 @@ final class RedisNodes implements AutoCloseable {
                 .count();
     }
 
+    /**
+     * Waits until all nodes have the same keys. A call returns when a quorum has responded, so a test must wait for the
+     * other nodes before it reads or changes them.
+     */
+    void awaitQuiet() throws Exception {
+        Wait.until("all nodes have the same keys", () -> IntStream.range(0, size())
+                        .mapToObj(node -> admin(node, admin -> admin.keys("*")))
+                        .distinct()
+                        .count()
+                == 1);
+    }
+
     /** Gives a node's vote to another owner. */
     void occupy(int node, String name) {
         admin(
@@ -95,9 +121,12 @@ final class RedisNodes implements AutoCloseable {
                 admin -> admin.set(key(name), "other:1", SetParams.setParams().px(60_000)));
     }
 
-    void flushAll() {
+    /** Deletes all keys once the lock clients have disconnected, so that no late request can leave one. */
+    void flushAll() throws Exception {
         for (int i = 0; i < size(); i++) {
-            admin(i, Jedis::flushAll);
+            int node = i;
+            Wait.until("no lock client is connected", () -> !admin(node, Jedis::clientList).contains("name=holdfast"));
+            admin(node, Jedis::flushAll);
         }
     }
 

@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -35,12 +34,7 @@ class RedlockClientsIT {
 
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
-    }
-
-    @AfterAll
-    static void stop() {
-        servers.close();
+        servers = RedisNodes.shared(3);
     }
 
     @BeforeEach
@@ -54,7 +48,7 @@ class RedlockClientsIT {
     }
 
     @AfterEach
-    void cleanUp() {
+    void cleanUp() throws Exception {
         clients.forEach(RedisClient::close);
         links.forEach(Link::close);
         servers.flushAll();
@@ -70,7 +64,7 @@ class RedlockClientsIT {
         try (LockClient own = servers.client();
                 LockClient shared = on(clients)) {
             Lease held = shared.acquire(request);
-            Wait.until("all nodes have voted", () -> servers.votes("shared") == 3);
+            servers.awaitQuiet();
             assertThat(own.tryAcquire(request)).isEmpty();
             assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
 

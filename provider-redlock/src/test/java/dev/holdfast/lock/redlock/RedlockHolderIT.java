@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class RedlockHolderIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     private static List<InetSocketAddress> addresses() {

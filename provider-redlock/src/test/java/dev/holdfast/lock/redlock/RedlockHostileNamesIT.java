@@ -12,14 +12,19 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** A lock name creates one key on each node and has no other effect, whatever characters it contains. */
-class RedlockHostileNamesIT {
+class RedlockHostileNamesIT extends SharedNodes {
+    @BeforeAll
+    static void start() {
+        servers = RedisNodes.shared(3);
+    }
+
     @Test
     void everyNameIsALockAndNothingElse() throws Exception {
-        try (RedisNodes servers = RedisNodes.of(3);
-                LockClient a = servers.client();
+        try (LockClient a = servers.client();
                 LockClient b = servers.client()) {
             for (int node = 0; node < servers.size(); node++) {
                 for (String canary : List.of("x", RedisNodes.key("canary"))) {

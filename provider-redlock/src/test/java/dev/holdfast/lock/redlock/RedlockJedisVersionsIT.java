@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -28,11 +29,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RedlockJedisVersionsIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"5.0.2", "6.0.0", "7.0.0"})
+    @Tag("full")
     void locksWork(String version) throws Exception {
         try (JedisVersionLoader loader = new JedisVersionLoader(version);
                 LockClient holder = LockClient.open(loader.provider("redlock"), links.options());

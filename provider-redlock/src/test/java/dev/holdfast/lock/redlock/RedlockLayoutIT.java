@@ -27,7 +27,7 @@ import redis.clients.jedis.params.SetParams;
 class RedlockLayoutIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     static Stream<Arguments> keys() {

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class RedlockLoadIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     @Test

@@ -12,19 +12,21 @@ import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Five nodes, of which some are down, silent or slow. */
 class RedlockLossIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(5);
+        servers = RedisNodes.shared(5);
     }
 
     @Test
@@ -59,7 +61,7 @@ class RedlockLossIT extends SharedNodes {
     void aMissingVoteIsRestoredWhileTwoNodesAreSilent() throws Exception {
         LockClient client = links.client("node-timeout=100ms");
         try (Lease lease = client.acquire(LockRequest.of("x").lease(Duration.ofSeconds(2)))) {
-            Wait.until("all nodes have voted", () -> servers.votes("x") == 5);
+            servers.awaitQuiet();
             links.to(0).hold();
             links.to(1).hold();
             servers.admin(4, admin -> admin.del(RedisNodes.key("x")));
@@ -100,7 +102,7 @@ class RedlockLossIT extends SharedNodes {
                         .isTrue();
                 assertThat(Wait.since(released))
                         .as("the handoff")
-                        .isLessThan(Wait.limit(released, Duration.ofMillis(500)));
+                        .isLessThan(TimeLimits.since(released, Duration.ofMillis(500)));
                 assertThat(next.join().release()).isEqualTo(ReleaseOutcome.RELEASED);
             } finally {
                 servers.aged(a).restart();
@@ -115,6 +117,7 @@ class RedlockLossIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void lockingContinuesWithoutAnyTwoOfFiveNodes() throws Exception {
         int round = 0;
         for (int a = 0; a < 5; a++) {
@@ -146,7 +149,7 @@ class RedlockLossIT extends SharedNodes {
                                 () -> client.acquire(LockRequest.of(name).waitUpTo(Duration.ofSeconds(1))));
                         assertThat(e).as(name).isNotNull();
                         assertThat(Wait.since(from))
-                                .isBetween(Duration.ofSeconds(1), Wait.limit(from, Duration.ofMillis(1250)));
+                                .isBetween(Duration.ofSeconds(1), TimeLimits.since(from, Duration.ofMillis(1250)));
                         for (int node : List.of(0, 2, 4)) {
                             var at = servers.node(node).published();
                             assertThat(e.nodes()).containsKey(at.getHostString() + ":" + at.getPort());
@@ -180,7 +183,7 @@ class RedlockLossIT extends SharedNodes {
                                 client.acquire(LockRequest.of("silent-" + i % 7).lease(Duration.ofSeconds(2)));
                         assertThat(Wait.since(from))
                                 .as("attempt %d", i)
-                                .isLessThan(Wait.limit(from, limit.plusMillis(150)));
+                                .isLessThan(TimeLimits.since(from, limit.plusMillis(150)));
                         assertThat(lease.remaining()).isGreaterThan(Duration.ofSeconds(1));
                         assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
                     }

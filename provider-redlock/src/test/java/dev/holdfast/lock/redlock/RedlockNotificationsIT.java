@@ -25,7 +25,7 @@ class RedlockNotificationsIT extends SharedNodes {
 
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     private static long deadline() {
@@ -35,7 +35,7 @@ class RedlockNotificationsIT extends SharedNodes {
     private Hold hold() throws Exception {
         Hold hold =
                 granted(links.backend("node-timeout=1s"), TestAttempt.of("x")).hold();
-        Wait.until("all nodes have voted", () -> servers.votes("x") == 3);
+        servers.awaitQuiet();
         return hold;
     }
 

@@ -14,6 +14,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.Test;
 class RedlockOpenIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     @Test
@@ -157,7 +158,7 @@ class RedlockOpenIT extends SharedNodes {
     /** Nodes are probed concurrently, and one probe must not overwrite the result of another. */
     @Test
     void openingProbesEveryNode() {
-        for (int round = 0; round < 60; round++) {
+        for (int round = 0; round < Profile.current().rounds(20, 60); round++) {
             try (LockClient client = servers.client()) {
                 assertThat(client.observations()).noneMatch(line -> line.contains("has not been probed yet"));
             }

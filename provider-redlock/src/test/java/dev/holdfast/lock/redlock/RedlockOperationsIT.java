@@ -31,7 +31,7 @@ class RedlockOperationsIT extends SharedNodes {
 
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     @Test

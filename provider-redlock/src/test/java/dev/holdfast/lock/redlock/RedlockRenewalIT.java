@@ -9,6 +9,7 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.RenewTogether.Renewal;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,20 +20,20 @@ import org.junit.jupiter.api.Test;
 class RedlockRenewalIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(5);
+        servers = RedisNodes.shared(5);
     }
 
     @Test
     void aRenewalRestoresMissingVotes() throws Exception {
         RedlockBackend backend = links.backend("node-timeout=1s");
         AcquireResult.Granted granted = granted(backend, TestAttempt.of("again"));
-        Wait.until("all nodes have voted", () -> servers.votes("again") == 5);
+        servers.awaitQuiet();
         for (int node : List.of(0, 3)) {
             servers.admin(node, admin -> admin.flushAll());
         }
         assertThat(granted.hold().renew(Duration.ofSeconds(30), Wait.in(Duration.ofSeconds(1))))
                 .isInstanceOf(HoldState.Held.class);
-        Wait.until("all nodes have voted", () -> servers.votes("again") == 5);
+        Wait.until("the votes are restored", () -> servers.votes("again") == 5);
         // With two other nodes down, the quorum depends on the restored votes.
         links.to(1).cut();
         links.to(2).cut();
@@ -44,7 +45,7 @@ class RedlockRenewalIT extends SharedNodes {
     void restoredVotesCountTowardsTheQuorum() throws Exception {
         RedlockBackend backend = links.backend();
         AcquireResult.Granted granted = granted(backend, TestAttempt.of("needed"));
-        Wait.until("all nodes have voted", () -> servers.votes("needed") == 5);
+        servers.awaitQuiet();
         servers.admin(0, admin -> admin.flushAll());
         servers.admin(1, admin -> admin.flushAll());
         links.to(2).cut();
@@ -57,7 +58,7 @@ class RedlockRenewalIT extends SharedNodes {
     void aLockThatAMajorityHasLostIsNotRestored() throws Exception {
         RedlockBackend backend = links.backend();
         AcquireResult.Granted granted = granted(backend, TestAttempt.of("gone"));
-        Wait.until("all nodes have voted", () -> servers.votes("gone") == 5);
+        servers.awaitQuiet();
         for (int node : List.of(0, 1, 2)) {
             servers.admin(node, admin -> admin.flushAll());
         }
@@ -88,6 +89,6 @@ class RedlockRenewalIT extends SharedNodes {
                 .hasSize(200)
                 .allMatch(state -> state instanceof HoldState.Held held && held.confirmedAt() - from >= 0);
         // Sequential requests would take 16 s.
-        assertThat(Wait.since(from)).isLessThan(Wait.limit(from, Duration.ofSeconds(1)));
+        assertThat(Wait.since(from)).isLessThan(TimeLimits.since(from, Duration.ofSeconds(1)));
     }
 }

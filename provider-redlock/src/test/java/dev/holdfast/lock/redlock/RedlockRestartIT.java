@@ -79,7 +79,7 @@ class RedlockRestartIT extends SharedNodes {
     void renewingASurvivingVoteDoesNotEndTheGuard() throws Exception {
         try (LockClient contender = servers.client()) {
             Lease own = contender.acquire(LockRequest.of("own").lease(Duration.ofSeconds(9)));
-            Wait.until("all nodes have voted", () -> servers.votes("own") == 3);
+            servers.awaitQuiet();
             LockClient holder = links.client();
             links.to(2).cut();
             Lease held = holder.acquire(LONG);

@@ -26,7 +26,7 @@ class RedlockRevokeIT extends SharedNodes {
 
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     @BeforeEach
@@ -42,7 +42,7 @@ class RedlockRevokeIT extends SharedNodes {
 
     private Hold holdOnAllNodes() throws Exception {
         Hold hold = granted(links.backend("node-timeout=1s"), attempt).hold();
-        Wait.until("all nodes have voted", () -> servers.votes("x") == 3);
+        servers.awaitQuiet();
         return hold;
     }
 

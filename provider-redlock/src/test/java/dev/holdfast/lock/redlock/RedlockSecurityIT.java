@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.testcontainers.images.builder.Transferable;
@@ -149,6 +150,7 @@ class RedlockSecurityIT {
     }
 
     @Test
+    @Tag("full")
     void aNodeWithAnExpiredCertificateCountsAsDown() throws Exception {
         List<Node> nodes = secured(ours.issue("good", "localhost"), ours.issueExpired("over", "localhost"), ours);
         try (LockClient client = open(nodes, tls(ours, ours.issue("member", "client")))) {

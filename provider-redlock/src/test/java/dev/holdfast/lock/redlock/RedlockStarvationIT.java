@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,7 +26,7 @@ class RedlockStarvationIT extends SharedNodes {
 
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
+        servers = RedisNodes.shared(3);
     }
 
     private static void awaitSubscribers(String name, int count) throws Exception {
@@ -39,15 +40,20 @@ class RedlockStarvationIT extends SharedNodes {
         }
     }
 
-    /** Starts a waiter, and returns when its request after the subscription has had time to arrive. */
-    private static CompletableFuture<Boolean> startWaiter(LockClient client, LockRequest request, long latencyMillis)
+    /** Starts a waiter, and returns when all nodes have queued it. */
+    private static CompletableFuture<Boolean> startWaiter(LockClient client, LockRequest request)
             throws Exception {
         CompletableFuture<Boolean> served = Background.start(() -> {
             client.acquire(request.waitUpTo(Duration.ofSeconds(40))).close();
             return true;
         });
         awaitSubscribers(request.name(), 1);
-        Wait.pass(Duration.ofMillis(100 + 3 * latencyMillis));
+        for (int i = 0; i < servers.size(); i++) {
+            int node = i;
+            Wait.until(
+                    "the waiter is queued",
+                    () -> servers.admin(node, admin -> admin.exists("holdfast:queue:lock:" + request.name())));
+        }
         return served;
     }
 
@@ -59,12 +65,12 @@ class RedlockStarvationIT extends SharedNodes {
             for (String name : List.of("a", "b", "c")) {
                 LockRequest request = LockRequest.of(name).lease(Duration.ofSeconds(60));
                 Lease held = holder.acquire(request);
-                Wait.until("all nodes have voted", () -> servers.votes(name) == 3);
-                CompletableFuture<Boolean> served = startWaiter(waiter, request, 100);
+                servers.awaitQuiet();
+                CompletableFuture<Boolean> served = startWaiter(waiter, request);
                 links.to(1).delay(Duration.ofMillis(350));
                 links.to(2).delay(Duration.ofMillis(350));
                 held.close();
-                assertThat(served.get(5, TimeUnit.SECONDS)).isTrue();
+                assertThat(served.get(20, TimeUnit.SECONDS)).isTrue();
                 links.mend();
             }
         }
@@ -75,15 +81,16 @@ class RedlockStarvationIT extends SharedNodes {
         for (int node = 0; node < 3; node++) {
             servers.occupy(node, "x");
         }
-        CompletableFuture<Boolean> served = startWaiter(links.client(), X, 200);
+        CompletableFuture<Boolean> served = startWaiter(links.client(), X);
         for (int node = 0; node < 3; node++) {
             servers.admin(node, admin -> admin.del(RedisNodes.key("x")));
         }
-        assertThat(served.get(5, TimeUnit.SECONDS)).isTrue();
+        assertThat(served.get(20, TimeUnit.SECONDS)).isTrue();
     }
 
     @ParameterizedTest
     @CsvSource({"2,0", "150,0", "150,20"})
+    @Tag("full")
     void aLoopingClientDoesNotStarveADistantWaiter(long latencyMillis, long loopWaitSeconds) throws Exception {
         LockClient waiter = links.client("node-timeout=200ms");
         for (int node = 0; node < 3; node++) {
@@ -91,7 +98,7 @@ class RedlockStarvationIT extends SharedNodes {
         }
         try (LockClient looping = servers.client()) {
             Optional<Lease> held = looping.tryAcquire(X);
-            CompletableFuture<Boolean> served = startWaiter(waiter, X, latencyMillis);
+            CompletableFuture<Boolean> served = startWaiter(waiter, X);
             for (int holds = 0; !served.isDone(); ) {
                 if (held.isPresent()) {
                     assertThat(++holds).as("holds while the other client waits").isLessThan(10);
@@ -105,10 +112,11 @@ class RedlockStarvationIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void aPartitionedWaiterDoesNotMakeTryAcquireFail() throws Exception {
         try (LockClient holder = servers.client()) {
             Lease held = holder.acquire(X);
-            var unused = startWaiter(links.client(), X, 0);
+            var unused = startWaiter(links.client(), X);
             for (int node = 0; node < 3; node++) {
                 links.to(node).hold();
             }

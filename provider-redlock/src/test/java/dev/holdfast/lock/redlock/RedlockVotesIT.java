@@ -20,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,17 +28,12 @@ import redis.clients.jedis.Jedis;
 
 /** A lock needs a quorum of votes, and late or unconfirmed votes are released. */
 class RedlockVotesIT extends SharedNodes {
-    private static RedisNodes five;
+    
 
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(3);
-        five = RedisNodes.of(5);
-    }
-
-    @AfterAll
-    static void stopFive() {
-        five.close();
+        servers = RedisNodes.shared(3);
+        
     }
 
     /**
@@ -49,7 +43,7 @@ class RedlockVotesIT extends SharedNodes {
     @ParameterizedTest
     @ValueSource(ints = {3, 5})
     void grantedExactlyWhenAQuorumIsFree(int count) throws Exception {
-        RedisNodes group = count == 5 ? five : servers;
+        RedisNodes group = RedisNodes.shared(count);
         boolean full = Profile.current() == Profile.FULL;
         int granted = 0;
         try (ClientLinks proxies = group.links()) {
@@ -126,6 +120,7 @@ class RedlockVotesIT extends SharedNodes {
         }
         // A quorum is free in 7 cases of three nodes, and in 51 cases of five, or 6 if order is ignored.
         assertThat(granted).isEqualTo(count == 3 ? 7 : full ? 51 : 6);
+        group.flushAll();
     }
 
     /** Returns whether the base-3 digits never rise, starting at the least significant one. */

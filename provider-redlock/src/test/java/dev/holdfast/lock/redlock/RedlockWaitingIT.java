@@ -8,19 +8,22 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Waiters are notified of releases, and do not spin. */
+@Tag("full")
 class RedlockWaitingIT extends SharedNodes {
     @BeforeAll
     static void start() {
-        servers = RedisNodes.of(5);
+        servers = RedisNodes.shared(5);
     }
 
     @Test
@@ -28,7 +31,7 @@ class RedlockWaitingIT extends SharedNodes {
         try (LockClient holder = servers.client();
                 LockClient waiter = servers.client()) {
             Lease held = holder.acquire(LockRequest.of("long").lease(Duration.ofSeconds(30)));
-            Wait.until("all nodes have voted", () -> servers.votes("long") == 5);
+            servers.awaitQuiet();
             // One vote is missing, and goes to the waiter at each of its attempts.
             servers.admin(3, admin -> admin.del(RedisNodes.key("long")));
             List<CompletableFuture<Void>> done = new ArrayList<>();
@@ -54,8 +57,8 @@ class RedlockWaitingIT extends SharedNodes {
             assertThat(Thread.getAllStackTraces().keySet().stream()
                             .filter(thread -> thread.getName().startsWith("holdfast-red"))
                             .count())
-                    .as("threads of two clients, one of which waits")
-                    .isLessThanOrEqualTo(2 * 5 + 5);
+                    .as("reader threads of two clients")
+                    .isLessThanOrEqualTo(2 * 5);
             held.close();
             for (CompletableFuture<Void> one : done) {
                 assertThat(Wait.TIME.await(one, Wait.in(Duration.ofSeconds(5)))).isTrue();
@@ -76,7 +79,7 @@ class RedlockWaitingIT extends SharedNodes {
                 LockClient waiter = servers.client()) {
             LockClient holder = from.client();
             Lease held = holder.acquire(LockRequest.of("notify").lease(Duration.ofSeconds(30)));
-            Wait.until("all nodes have voted", () -> servers.votes("notify") == 5);
+            servers.awaitQuiet();
             CompletableFuture<Lease> next = Background.start(
                     () -> waiter.acquire(LockRequest.of("notify").waitUpTo(Duration.ofSeconds(20))));
             Wait.until("the waiter has subscribed on all nodes", () -> {
@@ -93,7 +96,7 @@ class RedlockWaitingIT extends SharedNodes {
             long released = Wait.TIME.nanoTime();
             assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
             assertThat(Wait.TIME.await(next, Wait.in(Duration.ofSeconds(5)))).isTrue();
-            assertThat(Wait.since(released)).isLessThan(Wait.limit(released, Duration.ofMillis(500)));
+            assertThat(Wait.since(released)).isLessThan(TimeLimits.since(released, Duration.ofMillis(500)));
             next.join().close();
         }
     }

@@ -10,16 +10,18 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
-/** Base class of tests that share the servers which their class starts. Each test gets empty servers and new links. */
+/** Base class of tests that share the servers which their class chooses. Each test gets empty servers and new links. */
 abstract class SharedNodes {
-    @SuppressWarnings("NullAway.Init") // Each subclass starts as many servers as it needs.
+    @SuppressWarnings("NullAway.Init") // Each subclass chooses its servers.
     static RedisNodes servers;
 
     ClientLinks links;
 
     @AfterAll
     static void stop() {
-        servers.close();
+        if (!servers.isShared()) {
+            servers.close();
+        }
     }
 
     @BeforeEach
