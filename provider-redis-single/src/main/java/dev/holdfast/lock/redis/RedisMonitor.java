@@ -17,7 +17,8 @@ import java.util.Objects;
 
 /**
  * Probes the primaries periodically, after connection changes and on demand, and caches the result. On a Cluster, the
- * primary with the weakest guarantees stands for all. This class is thread-safe.
+ * primary with the weakest guarantees stands for all. Probing each new connection would not replace the check in the
+ * grant scripts, because a proxy can reconnect behind a connection. This class is thread-safe.
  */
 final class RedisMonitor {
     private static final System.Logger LOG = System.getLogger(RedisMonitor.class.getPackageName());

@@ -90,6 +90,9 @@ record RedisProbe(
      * Decides whether a crash would leave a complete append-only file. After {@code CONFIG SET appendonly yes} there is
      * none until a rewrite has finished, and INFO looks the same during that rewrite as during a routine one. Only
      * CONFIG SET leads into that state: one call if the AOF was off, two calls if it was on.
+     *
+     * <p>Lowering the guarantees during every rewrite would end held leases. WAITAOF does not help: it needs Redis 7.2,
+     * and reports success inside a script in both cases.
      */
     static boolean isAofComplete(Map<String, String> info, OptionalLong configSets, @Nullable RedisProbe previous) {
         if (!"1".equals(info.get("aof_enabled"))) {

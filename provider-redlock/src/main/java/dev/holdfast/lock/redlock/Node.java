@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One Redis server that votes on locks. All requests share one pipelined connection, so a release always arrives after
- * the vote request that it undoes, and a probe always describes the process that votes. This class is thread-safe.
+ * the vote request that it undoes, and a probe always describes the process that votes. Only
+ * renewals overtake queued requests. This class is thread-safe.
  */
 final class Node implements PipelinedConnection.Listener {
     /** A node that was probed more recently is not probed again. */

@@ -7,7 +7,11 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
-/** One attempt to acquire a lock. Builds the script arguments and tracks which nodes may have voted for it. */
+/**
+ * One attempt to acquire a lock. Builds the script arguments and tracks which nodes may have voted for it.
+ *
+ * <p>Attempts are numbered, so that the late rollback of one cannot delete the votes of the same owner's next one.
+ */
 final class QuorumAttempt {
     private static final int MIN_UPTIME_INDEX = 7;
 

@@ -5,9 +5,9 @@ import static dev.holdfast.lock.redlock.QuorumAttempt.bytes;
 import dev.holdfast.lock.redis.client.Alarm;
 import dev.holdfast.lock.redis.client.RedisNames;
 import dev.holdfast.lock.redis.client.Reservations;
+import dev.holdfast.lock.redis.client.async.Subscriber;
 import dev.holdfast.lock.redis.client.jedis.ConnectionSource;
 import dev.holdfast.lock.redis.client.jedis.JedisPubSubServer;
-import dev.holdfast.lock.redis.client.async.Subscriber;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
 import java.time.Duration;
@@ -24,6 +24,10 @@ import org.jspecify.annotations.Nullable;
  * Subscribes to release notifications on every node, and keeps the client's position in each lock's wait queue. A
  * client is queued only while it is subscribed, because the end of the subscription is what removes it. This class is
  * thread-safe.
+ *
+ * <p>Waiters are ordered by the highest ticket that any node has assigned to each. The order of arrival differs between
+ * nodes and would split the votes, and client clocks would add a dependency on time. Every node publishes a release,
+ * because one node's notification can arrive before the others have released their votes.
  */
 final class ReleaseSubscriptions {
     /** A waiter retries at least this often, because notifications can be lost. queue.lua depends on it. */

@@ -8,7 +8,8 @@ import java.time.Duration;
  * Stops a node from voting until it has been a primary for max-lease, so that any votes it has lost have expired.
  *
  * <p>The guard ignores persistence settings, because they do not prove that the data survived: the disk may have been
- * replaced or restored. The acquire script enforces the wait. This class only lets the script skip that check once it
+ * replaced or restored. Nor would a marker key, which a backup or a promoted replica has without the latest votes.
+ * The acquire script enforces the wait. This class only lets the script skip that check once it
  * has passed on the current connection, which belongs to a single server process.
  *
  * <p>Only the connection's reader thread updates the guard. Any thread may read it.

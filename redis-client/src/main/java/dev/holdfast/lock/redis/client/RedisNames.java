@@ -21,10 +21,11 @@ import java.util.stream.IntStream;
  *
  * <p>The first of the {@linkplain #KINDS kind words} after a colon ends the namespace. Where a namespace itself has such
  * a word after a colon, its keys have a plus sign behind that word, which no namespace contains. Two keys are therefore
- * equal only if both the namespaces and the names are.
+ * equal only if both the namespaces and the names are. Escaping every colon instead would break key-prefix ACLs.
  *
  * <p>On a Cluster, a hash tag follows the namespace, as in <code>NAMESPACE:{TAG}:lock:NAME</code>. Only the first tag
- * of a key selects its slot and a namespace has no braces, so braces in a lock name have no effect.
+ * of a key selects its slot and a namespace has no braces, so braces in a lock name have no effect. Locks share
+ * buckets, because a counter per lock would never expire, and one tag per namespace would use only one primary.
  */
 public final class RedisNames {
     static final int LONGEST_PLAIN = 200;

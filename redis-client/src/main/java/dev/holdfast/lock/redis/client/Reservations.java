@@ -8,7 +8,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * One client's side of lock reservations. A free lock is reserved for its first waiter until that waiter has had time
- * to react to its notification. Otherwise the client with the lowest latency would always win. This class is
+ * to react to its notification. Otherwise the client with the lowest latency would always win. A fixed, long
+ * reservation would make every dead waiter expensive. This class is
  * thread-safe.
  */
 public final class Reservations {

@@ -24,7 +24,8 @@ import redis.clients.jedis.exceptions.JedisNoScriptException;
 /**
  * Implements {@link NodeConnector} with Jedis. While there are few concurrent calls, each borrows a connection and uses
  * it on the caller's thread, which has the lowest latency. Further calls share a {@link PooledPipeline}, which
- * does not depend on any caller's thread, so a renewal always has a connection.
+ * does not depend on any caller's thread, so a renewal always has a connection. A single pipelined connection would
+ * slow a lone caller, and WAIT would block it.
  */
 public final class JedisConnector implements NodeConnector {
     /** The number of retries after a connection-specific error. An application's pool may hold several bad ones. */
@@ -201,8 +202,9 @@ public final class JedisConnector implements NodeConnector {
             throws BackendException {
         boolean reusable = false;
         boolean othersSuspect = true;
-        long start = time.nanoTime();
+        long start = deadline;
         try {
+            start = time.nanoTime();
             connection.setDeadline(deadline, start);
             T result = call.run(connection);
             reusable = true;

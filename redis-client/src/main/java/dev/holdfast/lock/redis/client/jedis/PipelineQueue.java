@@ -19,7 +19,8 @@ import redis.clients.jedis.exceptions.JedisNoScriptException;
 /**
  * The queued and in-flight requests of a pipelined connection. The submitting thread writes to the socket, but only as
  * many bytes as fit into the send buffer, so that no write blocks. Under load, requests collect in the output buffer
- * and share one write. {@linkplain VirtualThreads Virtual threads} only queue their requests.
+ * and share one write. {@linkplain VirtualThreads Virtual threads} only queue their requests. The shared
+ * {@code Batcher} is unsuitable, because a release must not overtake the acquire that it undoes.
  *
  * <p>This class is thread-safe, and runs callbacks outside its mutex.
  */

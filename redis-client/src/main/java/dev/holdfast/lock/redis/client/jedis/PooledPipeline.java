@@ -22,7 +22,7 @@ import redis.clients.jedis.exceptions.JedisException;
  * thread nor a connection.
  *
  * <p>Callers never read from the socket, so a caller that times out or is interrupted leaves without affecting the
- * others. This class is thread-safe.
+ * others; a reading caller would leave half a response or, on a virtual thread, close the socket. This class is thread-safe.
  */
 final class PooledPipeline {
     private final ConnectionSource source;
@@ -112,11 +112,12 @@ final class PooledPipeline {
     }
 
     private void work() {
-        if (borrowed != null) {
-            // An error, such as a full heap, ended the previous run. Its requests must not get the next responses.
-            discard(borrowed, null);
-        }
-        while (borrowed == null && queue.hasQueued()) {
+        while (borrowed != null || queue.hasQueued()) {
+            if (borrowed != null) {
+                // An error, such as a full heap, interrupted the cleanup. The old requests must not get new responses.
+                discard(borrowed, null);
+                continue;
+            }
             try {
                 borrowed = source.borrowWithPriority(time.nanoTime() + operationTimeout);
                 serve(borrowed);
@@ -157,15 +158,17 @@ final class PooledPipeline {
 
     /** Tells the source before the callers, so that their retries do not get idle connections with the same fault. */
     private void discard(JedisConnection connection, @Nullable JedisException cause) {
-        PipelineQueue.End end = queue.abortConnection();
+        PipelineQueue.End end = PipelineQueue.End.FAILED;
         try {
-            source.discard(connection, end == PipelineQueue.End.FAILED || end == PipelineQueue.End.SILENT);
-            if (end == PipelineQueue.End.SILENT) {
-                onSilence.run();
-            }
+            end = queue.abortConnection();
         } finally {
-            queue.detach(cause);
+            // The pipeline of a batch never runs again, so the source must get its connection back in any case.
+            source.discard(connection, end == PipelineQueue.End.FAILED || end == PipelineQueue.End.SILENT);
         }
+        if (end == PipelineQueue.End.SILENT) {
+            onSilence.run();
+        }
+        queue.detach(cause);
         borrowed = null;
     }
 

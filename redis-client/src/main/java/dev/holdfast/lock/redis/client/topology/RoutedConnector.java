@@ -20,7 +20,8 @@ import java.util.function.Supplier;
  * request discovers the primaries, and throws a {@code LockConfigurationException} if the servers are of another kind.
  * Addresses are unresolved, and timeouts are in nanoseconds.
  *
- * <p>The topology support of the client libraries is not used, because it retries and discovers without a deadline.
+ * <p>The topology support of the client libraries is not used, because it retries and discovers without a deadline,
+ * and hides which server a subscription is on. Lettuce also misses a planned Sentinel switch on a plain connection.
  */
 public final class RoutedConnector implements RedisConnector {
     private final RedisTopology topology;
