@@ -15,6 +15,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.redisson.api.RedissonClient;
 import redis.clients.jedis.Jedis;
@@ -78,6 +79,7 @@ class RedisProbeIT {
     }
 
     @Test
+    @Tag("full")
     void aSentinelSubscriptionIsNoticedWithoutAnyRequest() throws Exception {
         try (TestServer server = TestServer.with(DURABLE);
                 Jedis sentinel = server.admin()) {
