@@ -35,10 +35,17 @@ final class RedisLockStore {
         failoverCheck = new RedisFailoverCheck(connector, settings, released, time);
     }
 
-    /** Fails now rather than at the first lock if the user may not run scripts on the namespace's keys or publish. */
+    /**
+     * Fails now rather than at the first lock if the user may not run scripts on the namespace's keys or publish.
+     * The script takes the path of a renewal, whose classes must not be first initialized while the heap is full.
+     */
     void requirePermissions(long deadline) throws BackendException, InterruptedException {
         byte[] unusedKey = utf8(keys.names().probe());
-        connector.run(layout.check, deadline, unusedKey, unusedKey);
+        List<byte[][]> calls = List.<byte[][]>of(new byte[][] {unusedKey, unusedKey});
+        BackendException failure = connector.runEach(layout.check, calls, deadline).get(0).failure();
+        if (failure != null) {
+            throw failure;
+        }
         connector.publish(layout.releaseChannel(keys.names().probe()), deadline);
     }
 

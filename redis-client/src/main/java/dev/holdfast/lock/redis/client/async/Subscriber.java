@@ -1,6 +1,7 @@
 package dev.holdfast.lock.redis.client.async;
 
 import dev.holdfast.lock.redis.client.Alarm;
+import dev.holdfast.lock.redis.client.Classes;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.SerialTask;
 import dev.holdfast.lock.spi.BackendException;
@@ -31,6 +32,11 @@ public final class Subscriber {
     private static final long LINGER = Duration.ofSeconds(1).toNanos();
 
     private static final Backoff RECONNECT = new Backoff(Duration.ofMillis(10), Duration.ofMillis(500));
+
+    static {
+        // Every connector has a subscriber.
+        Classes.initialize(SubscriberSession.class, RedisErrors.class, BackendException.Kind.class);
+    }
 
     private final PubSubServer server;
     private final TimeSource time;

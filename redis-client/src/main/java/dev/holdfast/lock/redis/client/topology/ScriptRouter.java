@@ -1,6 +1,7 @@
 package dev.holdfast.lock.redis.client.topology;
 
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.redis.client.Classes;
 import dev.holdfast.lock.redis.client.HashSlots;
 import dev.holdfast.lock.redis.client.RedisConnector.Outcome;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
@@ -35,6 +36,10 @@ final class ScriptRouter implements ScriptRunner {
 
     /** How long after its deadline a connector may return. */
     private static final long TOLERANCE = Duration.ofMillis(100).toNanos();
+
+    static {
+        Classes.initialize(Redirect.class);
+    }
 
     private final Router router;
     private final NodeScripts scripts;
