@@ -21,11 +21,9 @@ import java.util.Optional;
 final class RedisAcquirer {
     // These three constants are also defined in grant.lua.
     private static final Long STALE_PROBE = -3L;
-    
+
     private static final long RESERVED = -10;
     private static final long CLOCK_SCALE = 1_000_000_000_000_000L;
-
-    
 
     /** The longest sleep of a waiter while release notifications cannot arrive. */
     private static final long POLL_MILLIS = 100;
@@ -45,7 +43,6 @@ final class RedisAcquirer {
     private final Reservations reservations;
     private final TimeSource time;
     private final boolean clockTokens;
-    
 
     /** Once true, this client follows the clock even if a durable server comes back with an old, small counter. */
     private volatile boolean sawClockToken;
@@ -62,7 +59,7 @@ final class RedisAcquirer {
         this.store = store;
         this.time = time;
         clockTokens = settings.tokens() == RedisSettings.Tokens.CLOCK;
-        
+
         reservations = new Reservations(time);
         waiters = new RedisWaiters(connector, settings, keys, reservations.clientId(), time);
     }
@@ -115,8 +112,7 @@ final class RedisAcquirer {
     }
 
     /** Runs a script with the arguments of take.lua, followed by the given ones. */
-    Reply runAcquireScript(
-            RedisScript script, AcquireAttempt attempt, long deadline, String... lastArguments)
+    Reply runAcquireScript(RedisScript script, AcquireAttempt attempt, long deadline, String... lastArguments)
             throws BackendException, InterruptedException {
         List<String> arguments = new ArrayList<>(List.of(
                 waiters.join(attempt),

@@ -16,8 +16,8 @@ import java.util.WeakHashMap;
 /** Sends the requests of a client with {@code fair=true}; see fair.lua. Thread-safe. */
 final class RedisFairQueue {
     private static final System.Logger LOG = System.getLogger(RedisFairQueue.class.getPackageName());
-    private static final RedisScript ACQUIRE = new RedisScript(
-            RedisFairQueue.class, "fair-acquire", 3, "server", "grant", "waiters", "take", "fair");
+    private static final RedisScript ACQUIRE =
+            new RedisScript(RedisFairQueue.class, "fair-acquire", 3, "server", "grant", "waiters", "take", "fair");
     private static final RedisScript LEAVE = new RedisScript(RedisFairQueue.class, "fair-leave", 3, "waiters", "fair");
 
     // These four constants are also defined in fair-acquire.lua.
@@ -69,7 +69,8 @@ final class RedisFairQueue {
         }
         Reply reply = acquirer.runAcquireScript(
                 ACQUIRE,
-                attempt, deadline,
+                attempt,
+                deadline,
                 Long.toString(entryTimeout(attempt).toMillis()),
                 queued.contains(attempt) ? "queued" : "",
                 releasedOwner);

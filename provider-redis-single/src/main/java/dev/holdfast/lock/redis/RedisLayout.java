@@ -44,8 +44,6 @@ enum RedisLayout {
         }
     };
 
-    
-
     final RedisScript acquire;
     final RedisScript handoff;
     final RedisScript release;
@@ -63,8 +61,6 @@ enum RedisLayout {
         check = new RedisScript(RedisLayout.class, scriptPrefix + "check", 1);
         inspect = new RedisScript(RedisLayout.class, scriptPrefix + "inspect", 1);
     }
-
-    
 
     /** Returns whether the lock's value lists the waiting clients. If not, acquire takes the queue as a third key. */
     boolean storesWaiters() {

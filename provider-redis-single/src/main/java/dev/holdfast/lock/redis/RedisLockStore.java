@@ -42,7 +42,8 @@ final class RedisLockStore {
     void requirePermissions(long deadline) throws BackendException, InterruptedException {
         byte[] unusedKey = utf8(keys.names().probe());
         List<byte[][]> calls = List.<byte[][]>of(new byte[][] {unusedKey, unusedKey});
-        BackendException failure = connector.runEach(layout.check, calls, deadline).get(0).failure();
+        BackendException failure =
+                connector.runEach(layout.check, calls, deadline).get(0).failure();
         if (failure != null) {
             throw failure;
         }

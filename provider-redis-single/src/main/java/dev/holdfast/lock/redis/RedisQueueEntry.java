@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * not expire. One caller uses an entry at a time.
  */
 final class RedisQueueEntry implements AcquireResult.Place {
-    
 
     /** What all entries of a client share. */
     record Context(

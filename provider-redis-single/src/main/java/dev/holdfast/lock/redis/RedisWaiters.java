@@ -51,7 +51,6 @@ final class RedisWaiters {
     /** Records that an attempt which had joined was granted, which removes its entry. */
     void granted(String name) {
         queued.replace(name, false);
-        
     }
 
     String clientId() {

@@ -179,8 +179,8 @@ class RedisFairIT {
     @Test
     void theCallerThatInheritsAnEntryRepeatsAnInterruptedRequest() throws Exception {
         try (TestLink link = new TestLink(server.port())) {
-            LockBackend backend = new RedisLockProvider()
-                    .open(LockOptions.parse(link.uri() + "?fair=true&pool-size=1"), Wait.TIME);
+            LockBackend backend =
+                    new RedisLockProvider().open(LockOptions.parse(link.uri() + "?fair=true&pool-size=1"), Wait.TIME);
             backends.add(backend);
             admin.set(LOCK, "holder.1:1", SetParams.setParams().px(60_000));
             TestAttempt attempt = TestAttempt.of("x");

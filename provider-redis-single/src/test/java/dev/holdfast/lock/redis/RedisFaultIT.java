@@ -98,7 +98,8 @@ class RedisFaultIT {
             link.hold();
             long from = Wait.TIME.nanoTime();
             fails(Kind.UNCLEAR, () -> hold.renew(LEASE, Wait.inMillis(300)));
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
+            assertThat(Wait.since(from))
+                    .isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
             // New connections get no response to their login, so no request is sent.
             assertAllFailInTime(Kind.UNAVAILABLE, backend, hold);
             link.mend();
@@ -113,7 +114,8 @@ class RedisFaultIT {
         try {
             long from = Wait.TIME.nanoTime();
             fails(Kind.UNCLEAR, () -> hold.renew(LEASE, Wait.inMillis(300)));
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
+            assertThat(Wait.since(from))
+                    .isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
             assertAllFailInTime(Kind.UNAVAILABLE, backend, hold);
         } finally {
             server.unpause();

@@ -127,7 +127,8 @@ class RedisOutageIT {
             long from = Wait.TIME.nanoTime();
             assertThatThrownBy(() -> a.tryAcquire(X.waitUpTo(Duration.ofSeconds(1))))
                     .isInstanceOf(LockUnavailableException.class);
-            assertThat(Wait.since(from)).isBetween(Duration.ofMillis(990), TimeLimits.since(from, Duration.ofMillis(1300)));
+            assertThat(Wait.since(from))
+                    .isBetween(Duration.ofMillis(990), TimeLimits.since(from, Duration.ofMillis(1300)));
             assertThatThrownBy(() -> a.tryAcquire(X)).isInstanceOf(LockUnavailableException.class);
             link.mend();
             Wait.until("the client works again", () -> works(a));

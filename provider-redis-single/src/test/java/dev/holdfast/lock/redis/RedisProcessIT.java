@@ -57,7 +57,8 @@ class RedisProcessIT {
         for (int i = 0; i < Profile.current().rounds(4, 10); i++) {
             try (ChildJvm child = new ChildJvm(ExitMain.class, Integer.toString(server.port()), "exit" + i)) {
                 child.await("returning");
-                assertThat(child.endsWithin(TimeLimits.since(Wait.TIME.nanoTime(), Duration.ofSeconds(2)))).isTrue();
+                assertThat(child.endsWithin(TimeLimits.since(Wait.TIME.nanoTime(), Duration.ofSeconds(2))))
+                        .isTrue();
             }
         }
     }

@@ -125,7 +125,10 @@ class RedisQueueIT {
         Waiter first = new Waiter();
         Waiter second = new Waiter();
         try (Jedis admin = server.admin()) {
-            admin.set(KEY, admin.get(KEY).replaceFirst("[^,]+", ""), SetParams.setParams().px(200));
+            admin.set(
+                    KEY,
+                    admin.get(KEY).replaceFirst("[^,]+", ""),
+                    SetParams.setParams().px(200));
         }
         // On a slow machine the reservation has ended already.
         if (attempt(second.backend) instanceof AcquireResult.Busy busy) {

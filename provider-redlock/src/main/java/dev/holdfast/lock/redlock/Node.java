@@ -105,11 +105,10 @@ final class Node implements PipelinedConnection.Listener {
     }
 
     /** Requests this node's vote. A node that the restart guard excludes is reported as a failure. */
-    PipelinedRequest requestVote(RedisScript script, QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
+    PipelinedRequest requestVote(
+            RedisScript script, QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         PipelinedRequest request = PipelinedRequest.script(
-                script,
-                () -> QuorumAttempt.withMinUptime(arguments, guard.minUptimeSeconds()),
-                (response, failure) -> {
+                script, () -> QuorumAttempt.withMinUptime(arguments, guard.minUptimeSeconds()), (response, failure) -> {
                     if (response instanceof Long code && code < 0) {
                         callback.completed(null, guard.notVoting(code));
                         return;

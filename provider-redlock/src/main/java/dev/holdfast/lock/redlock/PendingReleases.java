@@ -77,7 +77,7 @@ final class PendingReleases {
     }
 
     private void retry() {
-        
+
         if (connection.isConnected()) {
             resend();
             return;

@@ -75,7 +75,9 @@ final class QuorumAcquirer {
         try {
             byte[][] arguments = attempt.acquireArguments(attempt.lease());
             for (int node = 0; node < nodes.size(); node++) {
-                votes.track(node, nodes.get(node).requestVote(RedlockScripts.ACQUIRE, attempt, arguments, votes.callback(node)));
+                votes.track(
+                        node,
+                        nodes.get(node).requestVote(RedlockScripts.ACQUIRE, attempt, arguments, votes.callback(node)));
             }
             Tally tally = awaitDecision(votes, attempt.lease(), deadline);
             if (tally.isAccepted()) {

@@ -67,7 +67,8 @@ final class QuorumReleaser {
     }
 
     /** Makes the votes of a held lock expire after this time. */
-    void expireAfter(QuorumAttempt attempt, Duration remaining, long deadline) throws BackendException, InterruptedException {
+    void expireAfter(QuorumAttempt attempt, Duration remaining, long deadline)
+            throws BackendException, InterruptedException {
         Duration rounded = Duration.ofMillis(Deadlines.ceilMillis(remaining));
         QuorumRequest request = nodes.broadcast(RedlockScripts.EXPIRE, attempt.renewArguments(rounded));
         request.awaitAll(nodeDeadline(deadline));

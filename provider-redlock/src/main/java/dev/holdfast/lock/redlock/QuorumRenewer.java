@@ -33,7 +33,8 @@ final class QuorumRenewer {
     }
 
     /** Renews several locks with one write to each node, and returns their states in the same order. */
-    List<HoldState> renew(List<QuorumAttempt> attempts, List<Duration> leases, long deadline) throws InterruptedException {
+    List<HoldState> renew(List<QuorumAttempt> attempts, List<Duration> leases, long deadline)
+            throws InterruptedException {
         long start = time.nanoTime();
         List<Renewal> renewals = IntStream.range(0, attempts.size())
                 .mapToObj(i -> new Renewal(attempts.get(i), leases.get(i)))
@@ -114,7 +115,10 @@ final class QuorumRenewer {
             byte[][] arguments = attempt.acquireArguments(lease);
             for (int node = 0; node < nodes.size(); node++) {
                 if (isMissing(node)) {
-                    votes.track(node, nodes.get(node).requestVote(RedlockScripts.RESTORE, attempt, arguments, votes.callback(node)));
+                    votes.track(
+                            node,
+                            nodes.get(node)
+                                    .requestVote(RedlockScripts.RESTORE, attempt, arguments, votes.callback(node)));
                 } else {
                     votes.carryOver(node, extension.vote(node) == Vote.YES ? Vote.YES : Vote.NO);
                 }

@@ -229,6 +229,5 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
         lookout.close();
         subscriptions.close();
         nodes.close();
-        
     }
 }

@@ -4,8 +4,7 @@ import dev.holdfast.lock.redis.client.RedisScript;
 
 /** The Lua scripts that run on the nodes. Each script's header describes its keys, arguments and response. */
 final class RedlockScripts {
-    static final RedisScript ACQUIRE =
-            new RedisScript(RedlockScripts.class, "acquire", 4,  "queue");
+    static final RedisScript ACQUIRE = new RedisScript(RedlockScripts.class, "acquire", 4, "queue");
     /** Requests a missing vote of a held lock, as a part of its renewal. */
     static final RedisScript RESTORE = ACQUIRE.withPriority();
 

@@ -61,7 +61,8 @@ final class ReleaseSubscriptions {
             TimeSource time,
             long connectTimeout) {
         this.subscribers = sources.stream()
-                .map(source -> new Subscriber(new JedisPubSubServer(source, time, connectTimeout), time, connectTimeout))
+                .map(source ->
+                        new Subscriber(new JedisPubSubServer(source, time, connectTimeout), time, connectTimeout))
                 .toList();
         this.nodes = nodes;
         this.names = names;

@@ -107,11 +107,13 @@ final class RedisNodes implements AutoCloseable {
      * other nodes before it reads or changes them.
      */
     void awaitQuiet() throws Exception {
-        Wait.until("all nodes have the same keys", () -> IntStream.range(0, size())
-                        .mapToObj(node -> admin(node, admin -> admin.keys("*")))
-                        .distinct()
-                        .count()
-                == 1);
+        Wait.until(
+                "all nodes have the same keys",
+                () -> IntStream.range(0, size())
+                                .mapToObj(node -> admin(node, admin -> admin.keys("*")))
+                                .distinct()
+                                .count()
+                        == 1);
     }
 
     /** Gives a node's vote to another owner. */
@@ -125,7 +127,9 @@ final class RedisNodes implements AutoCloseable {
     void flushAll() throws Exception {
         for (int i = 0; i < size(); i++) {
             int node = i;
-            Wait.until("no lock client is connected", () -> !admin(node, Jedis::clientList).contains("name=holdfast"));
+            Wait.until(
+                    "no lock client is connected",
+                    () -> !admin(node, Jedis::clientList).contains("name=holdfast"));
             admin(node, Jedis::flushAll);
         }
     }

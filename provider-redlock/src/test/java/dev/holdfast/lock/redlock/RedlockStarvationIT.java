@@ -41,8 +41,7 @@ class RedlockStarvationIT extends SharedNodes {
     }
 
     /** Starts a waiter, and returns when all nodes have queued it. */
-    private static CompletableFuture<Boolean> startWaiter(LockClient client, LockRequest request)
-            throws Exception {
+    private static CompletableFuture<Boolean> startWaiter(LockClient client, LockRequest request) throws Exception {
         CompletableFuture<Boolean> served = Background.start(() -> {
             client.acquire(request.waitUpTo(Duration.ofSeconds(40))).close();
             return true;

@@ -28,12 +28,10 @@ import redis.clients.jedis.Jedis;
 
 /** A lock needs a quorum of votes, and late or unconfirmed votes are released. */
 class RedlockVotesIT extends SharedNodes {
-    
 
     @BeforeAll
     static void start() {
         servers = RedisNodes.shared(3);
-        
     }
 
     /**

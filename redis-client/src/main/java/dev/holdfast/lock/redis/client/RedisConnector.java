@@ -51,8 +51,6 @@ public interface RedisConnector extends ScriptRunner {
     Subscription subscribe(String channel, Runnable signal, long deadline)
             throws BackendException, InterruptedException;
 
-    
-
     /** Returns whether the channel's messages are being received; false while the subscriber connection is down. */
     boolean isSubscribed(String channel);
 

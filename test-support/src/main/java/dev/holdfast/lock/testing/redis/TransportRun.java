@@ -65,7 +65,7 @@ final class TransportRun implements AutoCloseable {
             Wait.until("a lock is granted", () -> succeeds(() -> lockAndRelease(2000)));
             Wait.until("the waiter has stopped polling", () -> succeeds(this::isNotified));
         }
-        
+
         Wait.until("the waiter is queued", () -> succeeds(this::isNotified));
         int before = signals.get();
         assertThat(held.release(Wait.inMillis(20_000))).isEqualTo(ReleaseOutcome.RELEASED);
@@ -112,7 +112,8 @@ final class TransportRun implements AutoCloseable {
 
     void queuedAcquires() throws Exception {
         awaitRenewal();
-        try (Socket monitor = new Socket(servers.get(0).getHostString(), servers.get(0).getPort())) {
+        try (Socket monitor =
+                new Socket(servers.get(0).getHostString(), servers.get(0).getPort())) {
             monitor.setSoTimeout(20_000);
             monitor.getOutputStream().write("MONITOR\r\n".getBytes(StandardCharsets.US_ASCII));
             BufferedReader commands =
@@ -124,10 +125,13 @@ final class TransportRun implements AutoCloseable {
             List<Thread> callers = new ArrayList<>();
             for (int i = 0; i < QUEUED; i++) {
                 String name = "queued-" + i + "-".repeat(180);
-                callers.add(start(() -> succeeds(() -> acquire(name, 60_000).token().isPresent())));
+                callers.add(
+                        start(() -> succeeds(() -> acquire(name, 60_000).token().isPresent())));
             }
             // A shared Jedis client gives one caller a connection of its own, on which it blocks without the clock.
-            Wait.until("the acquires wait", () -> callers.stream().filter(time::isWaiting).count() >= QUEUED - 1);
+            Wait.until(
+                    "the acquires wait",
+                    () -> callers.stream().filter(time::isWaiting).count() >= QUEUED - 1);
             Thread renewer = start(() -> succeeds(() -> isRenewed(60_000)));
             Wait.until("the renewal waits", () -> time.isWaiting(renewer));
             links.forEach(Link::mend);
@@ -151,7 +155,10 @@ final class TransportRun implements AutoCloseable {
 
     private boolean isRenewed(long timeoutMillis) throws Exception {
         List<RenewTogether.Renewal> renewal = List.of(new RenewTogether.Renewal(held, LEASE));
-        return ((RenewTogether) backend).renew(renewal, Wait.inMillis(timeoutMillis)).get(0) instanceof HoldState.Held;
+        return ((RenewTogether) backend)
+                        .renew(renewal, Wait.inMillis(timeoutMillis))
+                        .get(0)
+                instanceof HoldState.Held;
     }
 
     private Hold acquire(String name, long timeoutMillis) throws Exception {

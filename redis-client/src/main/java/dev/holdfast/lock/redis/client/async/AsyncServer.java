@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A connection is one socket. It never reconnects, buffers a command for later, resends one or follows a redirect,
  * so a command runs at most once, and only on the server process that the connection was opened to.
  * The libraries' own reconnects could run an acquire long after its caller has given up, and cancelling their futures
- * does not recall a command that is being retried. 
+ * does not recall a command that is being retried.
  */
 public interface AsyncServer extends PubSubServer {
     /** A connection for requests, which it pipelines in the order of the calls. */
@@ -18,12 +18,8 @@ public interface AsyncServer extends PubSubServer {
         CompletableFuture<@Nullable Object> send(String command, byte[]... arguments);
     }
 
-    
-
     /** Starts to connect. May block to resolve the address or the credentials. */
     CompletableFuture<Commands> connect(Runnable onDisconnect);
-
-    
 
     /** Releases the library's resources after the connections have been closed. Does not block. */
     void close();

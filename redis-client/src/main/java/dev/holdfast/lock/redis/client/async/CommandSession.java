@@ -18,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 
 /** One connection that all callers share, from the attempt to open it until it is closed. Thread-safe. */
 final class CommandSession {
-    
 
     private static final byte[] EVAL = "EVAL".getBytes(StandardCharsets.US_ASCII);
     private static final byte[] EVALSHA = "EVALSHA".getBytes(StandardCharsets.US_ASCII);

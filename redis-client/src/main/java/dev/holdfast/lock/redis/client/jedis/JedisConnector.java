@@ -264,6 +264,5 @@ public final class JedisConnector implements NodeConnector {
         subscriber.close();
         sharedPipeline.close();
         source.close();
-        
     }
 }

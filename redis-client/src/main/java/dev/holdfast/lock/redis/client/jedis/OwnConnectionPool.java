@@ -64,7 +64,8 @@ public final class OwnConnectionPool implements ConnectionSource {
             throw RedisErrors.deadlinePassed(server());
         }
         // The timed method throws on an interrupted thread even if a permit is free, so the untimed one goes first.
-        boolean counted = permits.tryAcquire() || (!priority && permits.tryAcquire(deadline - now, TimeUnit.NANOSECONDS));
+        boolean counted =
+                permits.tryAcquire() || (!priority && permits.tryAcquire(deadline - now, TimeUnit.NANOSECONDS));
         if (!counted && !priority) {
             throw RedisErrors.notSent(
                     server(),

@@ -55,7 +55,7 @@ final class PipelineQueue {
     private final InFlightRequests inFlight = new InFlightRequests();
     private volatile @Nullable JedisConnection connection;
     private CompletableFuture<Void> demand = new CompletableFuture<>();
-    
+
     /** Whether the connection takes no new requests, and ends after the last response. */
     private boolean draining;
 

@@ -56,8 +56,6 @@ public final class PipelinedConnection {
          * @throws BackendException to reject the connection
          */
         void connected(Handshake handshake) throws BackendException;
-
-        
     }
 
     private final ConnectionSource source;
@@ -77,11 +75,7 @@ public final class PipelinedConnection {
 
     /** Creates a connection that is not started yet. */
     public PipelinedConnection(
-            String threadName,
-            ConnectionSource source,
-            TimeSource time,
-            Timeouts timeouts,
-            Listener listener) {
+            String threadName, ConnectionSource source, TimeSource time, Timeouts timeouts, Listener listener) {
         this.source = source;
         this.time = time;
         this.timeouts = timeouts;
@@ -221,7 +215,7 @@ public final class PipelinedConnection {
         }
         connectFailure = failure;
         queue.failQueued(failure);
-        
+
         return null;
     }
 

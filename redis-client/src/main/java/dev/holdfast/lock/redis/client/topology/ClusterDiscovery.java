@@ -167,4 +167,3 @@ final class ClusterDiscovery implements Discovery {
         nodes.close();
     }
 }
-

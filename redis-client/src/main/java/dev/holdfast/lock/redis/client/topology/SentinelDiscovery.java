@@ -206,4 +206,3 @@ final class SentinelDiscovery implements Discovery {
         }
     }
 }
-

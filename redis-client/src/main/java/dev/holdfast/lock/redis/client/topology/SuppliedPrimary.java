@@ -39,4 +39,3 @@ final class SuppliedPrimary implements Discovery {
         }
     }
 }
-

@@ -3,8 +3,8 @@ package dev.holdfast.lock.redis.client.topology;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.redis.client.RedisEndpoint;
-import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.redis.client.jedis.JedisConnector;
+import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.lock.testing.redis.RedisProcess;
@@ -33,8 +33,8 @@ class SentinelDiscoveryIT {
             Discovery discovery = new SentinelDiscovery(
                     List.of(outdated.seeds().get(0).address(), toCurrent.address()),
                     RedisSentinels.MASTER,
-                    address ->
-                            new JedisConnector(new OwnConnectionPool(settings.at(address), Wait.TIME), Wait.TIME, TIMEOUT),
+                    address -> new JedisConnector(
+                            new OwnConnectionPool(settings.at(address), Wait.TIME), Wait.TIME, TIMEOUT),
                     Wait.TIME,
                     TIMEOUT);
             List<Integer> reportedPorts = new CopyOnWriteArrayList<>();
