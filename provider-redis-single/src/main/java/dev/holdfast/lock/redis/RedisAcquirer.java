@@ -41,7 +41,6 @@ final class RedisAcquirer {
     private final RedisLockStore store;
     private final RedisWaiters waiters;
     private final Reservations reservations;
-    private final TimeSource time;
     private final boolean clockTokens;
 
     /** Once true, this client follows the clock even if a durable server comes back with an old, small counter. */
@@ -57,7 +56,6 @@ final class RedisAcquirer {
         this.monitor = monitor;
         this.keys = keys;
         this.store = store;
-        this.time = time;
         clockTokens = settings.tokens() == RedisSettings.Tokens.CLOCK;
 
         reservations = new Reservations(time);

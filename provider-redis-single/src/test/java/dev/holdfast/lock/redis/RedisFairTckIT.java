@@ -4,7 +4,7 @@ import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.LockProviderTck;
 import org.junit.jupiter.api.Tag;
 
-/** Runs the TCK with {@code fair=true}. {@link RedisFairOrderIT} runs a part of it in the default build. */
+/** Runs the TCK with {@code fair=true}. */
 @Tag("full")
 class RedisFairTckIT extends LockProviderTck {
     @Override

@@ -137,7 +137,7 @@ final class TransportRun implements AutoCloseable {
             links.forEach(Link::mend);
 
             int ahead = 0;
-            for (String line; !(line = commands.readLine()).contains("\"holdfast:lock:held\""); ) {
+            for (String line = ""; !line.contains("\"holdfast:lock:held\""); line = commands.readLine()) {
                 ahead += line.contains("\"EVAL") && line.contains(":lock:queued-") ? 1 : 0;
             }
             assertThat(ahead).as("acquires that ran before the renewal").isLessThan(QUEUED / 2);

@@ -10,6 +10,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Backoff;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -240,10 +241,11 @@ public final class Subscriber {
         }
         connectFailure = null;
         current.pingIfDue();
-        for (String channel : changed) {
+        for (Iterator<String> channels = changed.iterator(); channels.hasNext(); ) {
+            String channel = channels.next();
             // Libraries mix up the confirmations of overlapping commands. The response starts another update.
             if (!current.awaitsResponse(channel)) {
-                changed.remove(channel);
+                channels.remove();
                 Entry entry = entries.get(channel);
                 if (entry == null) {
                     current.unsubscribe(channel);

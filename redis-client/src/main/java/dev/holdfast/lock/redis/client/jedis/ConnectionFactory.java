@@ -12,6 +12,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.UnknownHostException;
 import java.util.HashSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -112,7 +113,7 @@ final class ConnectionFactory {
             return addresses();
         }
         // Callers share one background lookup, so an unresponsive DNS server blocks only one thread.
-        CompletableFuture<InetAddress[]> lookup = nextLookup.get();
+        CompletableFuture<InetAddress[]> lookup = Objects.requireNonNull(nextLookup.get());
         resolver.request();
         if (!time.await(lookup, deadline)) {
             throw notSent("the host name was not resolved in time", null);
