@@ -331,7 +331,8 @@ public final class LockClient implements AutoCloseable {
      * <ol>
      *   <li>Waits end, and new acquires are refused, with {@link IllegalStateException}.
      *   <li>Renewals continue until other threads have left their {@link #run} and {@link #call} bodies and unlocked
-     *       their {@linkplain #asLock views}, or until the {@linkplain LockOptions#CLOSE_TIMEOUT close timeout}.
+     *       their {@linkplain #asLock views}, and {@linkplain LockRequest#awaitOnClose awaited} leases are released, or
+     *       until the {@linkplain LockOptions#CLOSE_TIMEOUT close timeout}.
      *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and one warning is
      *       logged. A body that still runs ends with {@link LeaseLostException}.
      *   <li>The locks are released, and the client disconnects. The lock of a body that still runs, or whose
@@ -340,7 +341,8 @@ public final class LockClient implements AutoCloseable {
      * </ol>
      *
      * <p>A body that closes the client gives up its own lock. This method blocks for at most the close timeout, plus
-     * 500 ms to disconnect and 200 ms if it waited for a body. It is idempotent, and concurrent calls return without waiting for the first.
+     * 500 ms to disconnect and 200 ms if it waited for a body. It is idempotent. A concurrent call waits for the
+     * first only while the JVM shuts down, which would otherwise halt under the running bodies.
      */
     @Override
     public void close() {

@@ -129,6 +129,15 @@ public final class LockRequest {
         return new LockRequest(spec.withReentrancy(Objects.requireNonNull(owner, "owner")));
     }
 
+    /**
+     * Makes {@link LockClient#close()} treat the lease like a running {@link LockClient#run} body until it is released.
+     * Use it for work that does not fit into a body, such as a group of locks or a task that changes threads. Closing on
+     * the thread that acquired the lease does not wait for it.
+     */
+    public LockRequest awaitOnClose() {
+        return new LockRequest(spec.withAwaitOnClose());
+    }
+
     /** Returns the name of the lock. */
     public String name() {
         return spec.name();

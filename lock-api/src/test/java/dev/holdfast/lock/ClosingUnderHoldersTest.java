@@ -90,6 +90,37 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
     }
 
     @Test
+    void aBodyThatStopsWhenItIsToldFreesItsLock() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            CompletableFuture<Boolean> leader = start(() -> client.call(X, lease -> {
+                while (lease.isHeld()) {
+                    time.sleep(ms(30));
+                }
+                return true;
+            }));
+            time.sleep(s(1));
+            client.close();
+            assertThat(leader).isCompletedExceptionally();
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
+    @Test
+    void closingWaitsForAnAwaitedLeaseWhoseThreadHasEnded() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            LeaseGroup group = join(start(() -> client.acquireAll(List.of(X.awaitOnClose()))));
+            CompletableFuture<Boolean> closing = startClosing(client);
+            time.sleep(s(2));
+            assertThat(group.isHeld()).isTrue();
+            group.close();
+            join(closing);
+            assertThat(warnings).isEmpty();
+        });
+    }
+
+    @Test
     void whereNoLeaseKeepsTheLockItIsReleasedAfterTheBodyIsTold() throws Exception {
         LockGuarantees session =
                 provider.declared().toBuilder().hold(HoldModel.SESSION).build();

@@ -54,6 +54,21 @@ class RenewalPriorityTest extends VirtualTimeTestBase {
     }
 
     @Test
+    void theLimitAloneFailsNoCallOnASlowNetwork() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            link.delay(ms(50));
+            List<CompletableFuture<Lease>> callers = new ArrayList<>();
+            for (int i = 0; i < 1000; i++) {
+                LockRequest request = LockRequest.of("n" + i).waitUpTo(ms(300));
+                callers.add(start(() -> client.acquire(request)));
+            }
+            time.sleep(s(1));
+            assertThat(callers).allMatch(caller -> caller.join().isHeld());
+        });
+    }
+
+    @Test
     void requestsThatHangDoNotKeepOthersFromAFreeLock() throws Exception {
         provider.acquire = (backend, attempt, deadline) -> {
             if (attempt.name().startsWith("silent")) {

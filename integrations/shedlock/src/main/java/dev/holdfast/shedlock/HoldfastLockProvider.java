@@ -46,7 +46,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             // The timer's thread dies if the heap is full while it waits, and this lock may depend on one of its tasks.
             timer.prestartCoreThread();
         }
-        LockRequest request = LockRequest.of(configuration.getName());
+        LockRequest request = LockRequest.of(configuration.getName()).awaitOnClose();
         if (!configuration.getLockAtLeastFor().isZero()) {
             request = request.holdAtLeast(configuration.getLockAtLeastFor());
         }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
@@ -12,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -19,6 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs ShedLock's own base and extension suites against the adapter. */
 abstract class ShedLockContract extends AbstractExtensibleLockProviderIntegrationTest {
+    private String address;
     private LockClient client;
     private HoldfastLockProvider provider;
 
@@ -26,7 +30,8 @@ abstract class ShedLockContract extends AbstractExtensibleLockProviderIntegratio
 
     @BeforeEach
     void open() {
-        client = LockProviders.open(uri() + "?namespace=" + UUID.randomUUID());
+        address = uri() + "?namespace=" + UUID.randomUUID();
+        client = LockProviders.open(address);
         provider = new HoldfastLockProvider(client);
     }
 
@@ -53,6 +58,24 @@ abstract class ShedLockContract extends AbstractExtensibleLockProviderIntegratio
             assertUnlocked("overrun");
         } finally {
             logger.setFilter(null);
+        }
+    }
+
+    @Test
+    void closingTheClientWaitsForARunningTask() throws Exception {
+        SimpleLock lock = provider.lock(lockConfig("running")).orElseThrow();
+        Thread closing = new Thread(client::close);
+        try (LockClient rival = LockProviders.open(address)) {
+            closing.start();
+            Wait.until(
+                    "the client waits or is closed",
+                    () -> !closing.isAlive() || closing.getState() == Thread.State.TIMED_WAITING);
+            assertThat(rival.tryAcquire(LockRequest.of("running").waitUpTo(Duration.ofMillis(300))))
+                    .isEmpty();
+            lock.unlock();
+            closing.join();
+            assertThat(rival.tryAcquire(LockRequest.of("running").waitUpTo(Duration.ofSeconds(20))))
+                    .isPresent();
         }
     }
 

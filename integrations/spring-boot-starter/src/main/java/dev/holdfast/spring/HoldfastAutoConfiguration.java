@@ -31,7 +31,7 @@ public final class HoldfastAutoConfiguration {
         return new ApplicationConnections(context);
     }
 
-    /** Spring closes the client after web servers and schedulers have stopped, which releases the remaining locks. */
+    /** Spring closes the client after web servers and schedulers have stopped. Closing waits for annotated methods. */
     @Bean
     @ConditionalOnMissingBean
     LockClient lockClient(ApplicationConnections connections) {

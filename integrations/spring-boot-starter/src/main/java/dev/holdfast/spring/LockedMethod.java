@@ -108,7 +108,7 @@ final class LockedMethod {
     }
 
     LockRequest request(String name) {
-        LockRequest request = LockRequest.of(name);
+        LockRequest request = LockRequest.of(name).awaitOnClose();
         for (UnaryOperator<LockRequest> setting : settings) {
             request = setting.apply(request);
         }

@@ -41,6 +41,7 @@ class DistributedLockTest {
     private final LockClient rival = LockProviders.open(uri);
 
     private Service service;
+    private LockClient client;
     private JdbcTemplate jdbc;
     private TransactionTemplate transaction;
 
@@ -85,9 +86,10 @@ class DistributedLockTest {
                         DataSourceAutoConfiguration.class,
                         DataSourceTransactionManagerAutoConfiguration.class,
                         TransactionAutoConfiguration.class))
-                .withPropertyValues("holdfast.uri=" + uri, "test.lease=3s")
+                .withPropertyValues("holdfast.uri=" + uri, "holdfast.options.close-timeout=1m", "test.lease=3s")
                 .withBean(Service.class)
                 .run(context -> {
+                    client = context.getBean(LockClient.class);
                     service = context.getBean(Service.class);
                     transaction = context.getBean(TransactionTemplate.class);
                     jdbc = new JdbcTemplate(context.getBean(DataSource.class));
@@ -220,6 +222,23 @@ class DistributedLockTest {
             assertThatThrownBy(() -> service.async("1", work).join()).isInstanceOf(LockTimeoutException.class);
             work.complete("done");
             assertThat(service.async("1", work)).isCompletedWithValue("done");
+            assertThat(isLocked("sku:1")).isFalse();
+        });
+    }
+
+    @Test
+    void closingTheClientWaitsForARunningMethod() {
+        inApplication(() -> {
+            Thread closing = new Thread(client::close);
+            service.locked("1", () -> {
+                closing.start();
+                Wait.until(
+                        "the client waits or is closed",
+                        () -> closing.getState() == Thread.State.TIMED_WAITING || !closing.isAlive());
+                assertThat(CurrentLock.lease().isHeld()).isTrue();
+                return assertThat(isLocked("sku:1")).isTrue();
+            });
+            closing.join();
             assertThat(isLocked("sku:1")).isFalse();
         });
     }

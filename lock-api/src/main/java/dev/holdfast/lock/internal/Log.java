@@ -7,6 +7,18 @@ public final class Log {
 
     private Log() {}
 
+    /**
+     * Logs a warning that may arise in a shutdown hook. The JDK's own logging drops its handlers as soon as the hooks
+     * start, so the warning then also goes to standard error.
+     */
+    public static void warnDuringShutdown(String message) {
+        LOGGER.log(System.Logger.Level.WARNING, message);
+        boolean jdkLogging = LOGGER.getClass().getName().startsWith("sun.util.logging.");
+        if (jdkLogging && JvmShutdown.isInProgress() && LOGGER.isLoggable(System.Logger.Level.WARNING)) {
+            System.err.println("WARNING: " + message);
+        }
+    }
+
     /** Runs a background task and logs its failure. Never throws. */
     public static void runAndLogFailure(Runnable task) {
         try {

@@ -8,13 +8,15 @@ import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * Limits the acquire requests that a client has in flight, and lets further callers wait in order. Renewals bypass the
  * limit, so on every backend only a bounded amount of work is ever ahead of them (rule N6). This class is thread-safe.
  *
- * <p>Requests that hang must not keep the others from a server that responds. When no request has ended for a while,
- * those in flight therefore stop counting.
+ * <p>The limit alone must not make a call fail. When no request has ended for a while, those in flight stop counting,
+ * because they may hang on one server while others respond. A caller also goes ahead when half of its time is over,
+ * unless a renewal is pending.
  */
 final class AcquireLimiter implements MaintenanceLoop.Job {
     private static final int LIMIT = 256;
@@ -39,6 +41,7 @@ final class AcquireLimiter implements MaintenanceLoop.Job {
 
     private int inFlight;
     private long lastGrantAt;
+    private volatile BooleanSupplier renewalPending = () -> false;
 
     AcquireLimiter(TimeSource time, MaintenanceLoop loop) {
         this.time = time;
@@ -53,17 +56,29 @@ final class AcquireLimiter implements MaintenanceLoop.Job {
     <T> T send(long deadline, Request<T> request) throws BackendException, InterruptedException {
         Slot slot = new Slot();
         try {
-            if (!enter(slot) && !time.await(slot.granted, deadline)) {
+            if (!enter(slot) && !awaitSlot(slot, deadline)) {
                 throw new BackendException(
                         BackendException.Kind.UNAVAILABLE,
-                        "the request could not be sent in time, because the client has " + LIMIT
-                                + " other acquire requests in flight",
+                        "the request could not be sent in time, because the client is overloaded with other acquire"
+                                + " requests and its renewals have priority",
                         null);
             }
             return request.send();
         } finally {
             leave(slot);
         }
+    }
+
+    private boolean awaitSlot(Slot slot, long deadline) throws InterruptedException {
+        long now = time.nanoTime();
+        return time.await(slot.granted, now + (deadline - now) / 2)
+                || !renewalPending.getAsBoolean()
+                || time.await(slot.granted, deadline);
+    }
+
+    /** Sets the condition under which no caller may exceed the limit. */
+    void holdBackWhile(BooleanSupplier condition) {
+        renewalPending = condition;
     }
 
     private boolean enter(Slot slot) {

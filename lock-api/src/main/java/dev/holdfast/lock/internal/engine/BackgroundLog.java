@@ -6,6 +6,8 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Mutex;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Logs on a thread of its own, so that a blocked log handler delays no renewal. When many locks end at once, it logs
@@ -19,9 +21,9 @@ final class BackgroundLog implements MaintenanceLoop.Job {
     private final MaintenanceLoop loop;
     private final BoundedExecutor writer;
     private final Mutex mutex = new Mutex();
-    private long intervalEnd;
+    private volatile long intervalEnd;
     private int logged;
-    private int omitted;
+    private final AtomicInteger omitted = new AtomicInteger();
     private String lastOmitted = "";
 
     BackgroundLog(TimeSource time, MaintenanceLoop loop) {
@@ -32,42 +34,56 @@ final class BackgroundLog implements MaintenanceLoop.Job {
     }
 
     void log(Level level, String message) {
-        mutex.run(() -> {
-            long now = time.nanoTime();
-            if (now - intervalEnd >= 0) {
-                flush();
+        long now = time.nanoTime();
+        boolean omit = mutex.get(() -> {
+            if (now - intervalEnd >= 0 && omitted.get() == 0) {
                 intervalEnd = now + INTERVAL;
                 logged = 0;
             }
             if (logged < MAX_PER_INTERVAL) {
                 logged++;
-                writer.execute(() -> Log.LOGGER.log(level, message));
-            } else {
-                omitted++;
-                lastOmitted = message;
-                loop.runBy(intervalEnd);
+                return false;
             }
+            omitted.incrementAndGet();
+            lastOmitted = message;
+            return true;
         });
+        if (omit) {
+            loop.runBy(intervalEnd);
+        } else {
+            writer.execute(() -> Log.LOGGER.log(level, message));
+        }
     }
 
     @Override
     public long run(long now) {
-        return mutex.get(() -> {
-            if (now - intervalEnd >= 0) {
-                flush();
-            }
-            return omitted == 0 ? MaintenanceLoop.NEVER : intervalEnd - now;
-        });
+        if (now - intervalEnd >= 0) {
+            logOmitted();
+        }
+        return omitted.get() == 0 ? MaintenanceLoop.NEVER : intervalEnd - now;
     }
 
-    /** Logs the number of records that were omitted so far. */
-    void flush() {
-        mutex.run(() -> {
-            if (omitted > 0) {
-                String summary = omitted + " more messages about locks were omitted. The last one: " + lastOmitted;
-                writer.execute(() -> Log.LOGGER.log(Level.WARNING, summary));
-                omitted = 0;
-            }
+    private void logOmitted() {
+        if (omitted.get() == 0) {
+            return;
+        }
+        String summary = mutex.get(() -> {
+            String text = omitted.get() + " more messages about locks were omitted. The last one: " + lastOmitted;
+            omitted.set(0);
+            return text;
         });
+        writer.execute(() -> Log.LOGGER.log(Level.WARNING, summary));
+    }
+
+    /** Returns a future that completes when all records so far have been written or summarized. */
+    CompletableFuture<Void> flush() {
+        CompletableFuture<Void> written = new CompletableFuture<>();
+        if (mutex.get(() -> logged == 0)) {
+            written.complete(null);
+        } else {
+            logOmitted();
+            writer.execute(() -> written.complete(null));
+        }
+        return written;
     }
 }

@@ -12,6 +12,7 @@ record ClientState(
         AcquireLimiter limiter,
         ViewHolds views) {
     static ClientState create(TimeSource time) {
+        RecoveryClasses.initialize();
         MaintenanceLoop loop = new MaintenanceLoop(time);
         BackgroundLog log = new BackgroundLog(time, loop);
         AcquireLimiter limiter = new AcquireLimiter(time, loop);

@@ -93,10 +93,11 @@ final class DeferredReleases {
      */
     boolean leaveToServer(HeldLock lock, long deadline) {
         boolean hasMinimum = lock.claimMinimumHold();
-        if (!hasMinimum && !lock.isLeftToExpire()) {
+        boolean hasBody = lock.isLeftToExpire();
+        if (!hasMinimum && !hasBody) {
             return false;
         }
-        long until = lock.isLeftToExpire()
+        long until = hasBody
                 ? Deadlines.later(lock.minimumHoldUntil(), lock.validity().validUntil())
                 : lock.minimumHoldUntil();
         Duration remaining = Duration.ofNanos(Math.max(1, until - time.nanoTime()));

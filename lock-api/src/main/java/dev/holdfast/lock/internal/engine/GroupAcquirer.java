@@ -78,7 +78,9 @@ public final class GroupAcquirer {
     }
 
     private void rollBack(List<Lease> leases, long limit) {
-        leases.forEach(lease -> engine.handleOf(lease).withhold());
+        for (int i = 0; i < leases.size(); i++) {
+            engine.handleOf(leases.get(i)).withhold();
+        }
         long deadline = Deadlines.later(limit, time.nanoTime() + MIN_ROLLBACK_TIME);
         engine.releaseAll(leases, Deadlines.earlier(deadline, engine.config().operationDeadline()));
     }

@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,13 +26,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class HeldLock extends Repairable {
     private enum State {
-        HELD,
-        LOST,
-        RELEASED,
+        HELD(LeaseState.HELD),
+        LOST(LeaseState.LOST),
+        RELEASED(LeaseState.RELEASED),
         /** Released by closing the client. */
-        CLOSED,
-        /** Lost by closing the client while a body still ran, so the lock is left to expire. */
-        LEFT_TO_EXPIRE
+        CLOSED(LeaseState.RELEASED),
+        /** Lost by closing the client while a body still ran. */
+        CLOSED_UNDER_BODY(LeaseState.LOST);
+
+        final LeaseState visible;
+
+        State(LeaseState visible) {
+            this.visible = visible;
+        }
     }
 
     private enum Delivery {
@@ -110,11 +117,7 @@ final class HeldLock extends Repairable {
         if (isOpen()) {
             loseIfExpired(time.nanoTime());
         }
-        return switch (state) {
-            case HELD -> LeaseState.HELD;
-            case LOST, LEFT_TO_EXPIRE -> LeaseState.LOST;
-            case RELEASED, CLOSED -> LeaseState.RELEASED;
-        };
+        return state.visible;
     }
 
     /** Returns whether the lock is held. May end an expired hold, so it must not be called under a lock. */
@@ -136,8 +139,17 @@ final class HeldLock extends Repairable {
         return state == State.CLOSED;
     }
 
+    boolean wasClosedUnderBody() {
+        return state == State.CLOSED_UNDER_BODY;
+    }
+
+    /** Returns whether the client was closed under a body that still runs, so that the lock must not be released. */
     boolean isLeftToExpire() {
-        return state == State.LEFT_TO_EXPIRE;
+        return wasClosedUnderBody() && hasHandle(LeaseHandle::hasRunningBody);
+    }
+
+    boolean wasReleased() {
+        return state == State.RELEASED;
     }
 
     Duration remaining() {
@@ -194,6 +206,10 @@ final class HeldLock extends Repairable {
         callListeners();
     }
 
+    boolean hasListeners() {
+        return listeners != null;
+    }
+
     /** Starts the loss listeners that have not been called yet, if the lock is lost. */
     void callListeners() {
         LeaseLoss reason = loss;
@@ -209,14 +225,22 @@ final class HeldLock extends Repairable {
         return all == null ? CompletableFuture.completedFuture(null) : all.whenReturned();
     }
 
-    /** Returns whether another live thread runs a body, or holds a {@code Lock} view, under this lock. */
+    /** Returns whether closing the client on the current thread has to wait for a body under this lock. */
     boolean protectsAnotherThread() {
-        return isValid() && mutex.get(() -> handles.stream().anyMatch(LeaseHandle::protectsAnotherThread));
+        return isValid() && hasHandle(LeaseHandle::protectsAnotherThread);
+    }
+
+    boolean protectsCurrentThread() {
+        return hasHandle(LeaseHandle::protectsCurrentThread);
+    }
+
+    private boolean hasHandle(Predicate<LeaseHandle> condition) {
+        return mutex.get(() -> List.copyOf(handles)).stream().anyMatch(condition);
     }
 
     /** Ends the hold because the client is closing. If this returns true, the caller must free the lock. */
     boolean markClosed(LeaseLoss reason) {
-        return isHeld() && end(protectsAnotherThread() ? State.LEFT_TO_EXPIRE : State.CLOSED, reason);
+        return isHeld() && end(protectsAnotherThread() ? State.CLOSED_UNDER_BODY : State.CLOSED, reason);
     }
 
     LeaseHandle addHandle() {
@@ -237,18 +261,29 @@ final class HeldLock extends Repairable {
 
     /** Removes a handle. Returns true if that ended the hold, in which case the caller must free the lock. */
     boolean removeHandle(LeaseHandle handle) {
-        boolean last;
         mutex.lock();
         try {
             handles.remove(handle);
-            last = handles.isEmpty();
-            if (!last && isValid()) {
+            if (isValid()) {
+                if (handles.isEmpty()) {
+                    return end(State.RELEASED, null);
+                }
                 handle.markDetached();
+                return false;
             }
         } finally {
             mutex.unlock();
         }
-        return isHeld() && last && end(State.RELEASED, null);
+        if (isOpen()) {
+            loseIfExpired(time.nanoTime());
+        }
+        // A renewal may have been confirmed just as the lease seemed to expire.
+        return isOpen() && !hasHandle(any -> true) && end(State.RELEASED, null);
+    }
+
+    /** Leaves a released lock to the maintenance loop. Never throws. */
+    void freeLater() {
+        releaser.repair(this);
     }
 
     /** Frees the lock after {@link #removeHandle} has ended the hold. */

@@ -3,6 +3,7 @@ package dev.holdfast.lock.internal.engine;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.internal.JvmShutdown;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
 import java.lang.ref.Reference;
@@ -23,8 +24,10 @@ public final class LeaseHandle {
     private volatile boolean detached;
 
     private volatile boolean hasLossListener;
-    /** The thread that runs a body or holds a {@code Lock} view under this lease, if there is one. */
+    /** The thread that began work under this lease which closing the client waits for, if there is one. */
     private volatile @Nullable Thread bodyThread;
+    /** Whether that work can continue on other threads. Written before {@link #bodyThread}. */
+    private volatile boolean outlivesThread;
 
     /** A phantom reference is enqueued only if it is reachable itself, and this field keeps it so. */
     @SuppressWarnings("UnusedVariable")
@@ -122,14 +125,31 @@ public final class LeaseHandle {
         return !released.get() && !hasLossListener && lock.isOpen();
     }
 
-    /** Records that the current thread runs application code under this lease until it releases the lease. */
-    void beginBody() {
+    /** Releases this lease after a failure, which may have left an earlier release unfinished. Needs no memory. */
+    void releaseLater() {
+        beginRelease();
+        if (lock.wasReleased()) {
+            lock.freeLater();
+        }
+    }
+
+    /** Records that application code runs under this lease from now until its release. */
+    void beginBody(boolean outlivesThread) {
+        this.outlivesThread = outlivesThread;
         bodyThread = Thread.currentThread();
     }
 
-    boolean protectsAnotherThread() {
+    boolean hasRunningBody() {
         Thread thread = bodyThread;
-        return thread != null && thread != Thread.currentThread() && thread.isAlive();
+        return thread != null && (outlivesThread || thread.isAlive()) && !JvmShutdown.isExiting(thread);
+    }
+
+    boolean protectsCurrentThread() {
+        return bodyThread == Thread.currentThread();
+    }
+
+    boolean protectsAnotherThread() {
+        return !protectsCurrentThread() && hasRunningBody();
     }
 
     void markDetached() {

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Renews held locks and detects their expiry.
@@ -39,9 +40,14 @@ final class LeaseRenewer implements MaintenanceLoop.Job {
     /** The locks taken from the schedule. After a failed run they stay here for the next one. */
     private final List<HeldLock> due = new ArrayList<>();
 
+    private final AtomicInteger inFlight = new AtomicInteger();
+    /** Until when an unconfirmed renewal counts as waiting for its retry. */
+    private volatile long retryingUntil;
+
     LeaseRenewer(EngineConfig config, LockBackend backend, MaintenanceLoop loop) {
         this.time = config.time();
         this.backend = backend;
+        this.retryingUntil = time.nanoTime();
         this.operationTimeout = config.operationTimeout();
         this.schedule = new RenewalSchedule(loop);
         this.renewals = new BoundedExecutor(time, THREADS);
@@ -55,6 +61,11 @@ final class LeaseRenewer implements MaintenanceLoop.Job {
 
     void stop(HeldLock lock) {
         schedule.remove(lock);
+    }
+
+    /** Returns whether a renewal or check is in flight or about to be retried. */
+    boolean isRenewalPending() {
+        return inFlight.get() > 0 || !Deadlines.hasPassed(time, retryingUntil);
     }
 
     private void scheduleAt(HeldLock lock, long dueAt) {
@@ -127,6 +138,7 @@ final class LeaseRenewer implements MaintenanceLoop.Job {
     }
 
     private void renew(HeldLock lock) {
+        inFlight.incrementAndGet();
         try {
             if (lock.beginRenewal()) {
                 onResult(lock, send(lock));
@@ -134,10 +146,13 @@ final class LeaseRenewer implements MaintenanceLoop.Job {
         } catch (Throwable e) {
             retryAfterFailure(lock);
             throw e;
+        } finally {
+            inFlight.decrementAndGet();
         }
     }
 
     private void renewBatch(RenewTogether batching, HeldLock[] locks) {
+        inFlight.incrementAndGet();
         try {
             List<HeldLock> batch =
                     Arrays.stream(locks).filter(HeldLock::beginRenewal).toList();
@@ -152,6 +167,8 @@ final class LeaseRenewer implements MaintenanceLoop.Job {
                 retryAfterFailure(lock);
             }
             throw e;
+        } finally {
+            inFlight.decrementAndGet();
         }
     }
 
@@ -213,6 +230,7 @@ final class LeaseRenewer implements MaintenanceLoop.Job {
         } else if (state instanceof HoldState.Unknown unknown) {
             Log.LOGGER.log(
                     System.Logger.Level.DEBUG, () -> "Renewal of lock " + lock + " was not confirmed", unknown.cause());
+            retryingUntil = now + MAX_RETRY_DELAY;
             lock.recordRenewalFailure(unknown.cause());
             lock.events().renewalFailed(unknown.cause());
             if (lock.isHeld()) {

@@ -145,14 +145,14 @@ public final class LockEngine {
     /** Acquires a lock like {@link #acquire} for a body on the current thread, which closing the client waits for. */
     public Lease acquireForBody(RequestSpec request) throws InterruptedException {
         Lease lease = acquire(request);
-        beginBody(lease);
+        beginBody(lease, false);
         return lease;
     }
 
     /** A client that is closing either sees the body and waits for it, or is seen here. */
-    private void beginBody(Lease lease) {
+    private void beginBody(Lease lease, boolean outlivesThread) {
         LeaseHandle handle = handleOf.apply(lease);
-        handle.beginBody();
+        handle.beginBody(outlivesThread);
         if (table.isClosed()) {
             client.views().remove(handle);
             handle.rollBack();
@@ -167,7 +167,7 @@ public final class LockEngine {
         }
         Lease lease = acquireOrNull(request, request.waitNanosOr(0), true);
         if (lease != null) {
-            beginBody(lease);
+            beginBody(lease, false);
         }
         return lease != null;
     }
@@ -199,6 +199,9 @@ public final class LockEngine {
                 throw e;
             }
             if (inside == null) {
+                if (request.awaitedOnClose()) {
+                    beginBody(lease, true);
+                }
                 return lease;
             }
             handle.rollBack();
@@ -309,8 +312,18 @@ public final class LockEngine {
                         .releaser()
                         .releaseAll(leases.stream().map(handleOf).toList(), deadline);
             }
+        } catch (Throwable e) {
+            releaseLater(leases);
+            throw e;
         } finally {
             Reference.reachabilityFence(leases);
+        }
+    }
+
+    @SuppressWarnings("ForEachIterable") // an iterator needs memory
+    private void releaseLater(List<Lease> leases) {
+        for (int i = 0; i < leases.size(); i++) {
+            handleOf.apply(leases.get(i)).releaseLater();
         }
     }
 

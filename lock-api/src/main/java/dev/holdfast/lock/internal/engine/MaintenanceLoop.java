@@ -176,6 +176,18 @@ final class MaintenanceLoop {
             usesTimers = true;
             return;
         }
+        try {
+            repeatJobs();
+        } catch (Throwable e) {
+            // Even the pause has failed. The client's next call starts a new thread.
+            mutex.lock();
+            hasThread = false;
+            scheduled = false;
+            mutex.unlock();
+        }
+    }
+
+    private void repeatJobs() {
         boolean failed = false;
         while (!closed.isDone()) {
             try {

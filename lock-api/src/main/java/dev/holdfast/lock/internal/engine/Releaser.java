@@ -109,6 +109,11 @@ final class Releaser {
         }
     }
 
+    /** Has the maintenance loop call {@link #finishInBackground}. Never throws. */
+    void repair(HeldLock lock) {
+        loop.repair(lock);
+    }
+
     private boolean tryDefer(HeldLock lock) {
         if (!deferred.defer(lock)) {
             return false;
@@ -134,10 +139,10 @@ final class Releaser {
         renewer.stop(lock);
         LeaseLoss loss = lock.wasClosedWithClient() ? null : lock.loss();
         boolean revoked = loss != null && loss.cause() == LeaseLoss.Cause.REVOKED;
-        boolean goneFromServer =
-                revoked || (loss != null && loss.cause() == LeaseLoss.Cause.SESSION_ENDED && !lock.isLeftToExpire());
+        boolean goneFromServer = revoked
+                || (loss != null && loss.cause() == LeaseLoss.Cause.SESSION_ENDED && !lock.wasClosedUnderBody());
         lock.callListeners();
-        if (loss != null && !lock.isLeftToExpire()) {
+        if (loss != null && !lock.wasClosedUnderBody()) {
             log.log(System.Logger.Level.WARNING, "Lock " + lock + " was lost: " + loss.detail());
             lock.events().lost(loss);
         }
@@ -166,6 +171,8 @@ final class Releaser {
         Exception failure = null;
         LocalHandoff handoff = null;
         try {
+            // A closing client may not have reached this lock's listeners yet.
+            lock.callListeners();
             interrupted |= awaitRenewal(lock);
             if (table.isClosed() && deferred.leaveToServer(lock, releaseDeadline())) {
                 outcome = ReleaseOutcome.DEFERRED;

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param minimumHoldNanos the minimum hold time, or zero
  * @param reentrant whether the request may reenter a lock that its owner holds
  * @param explicitOwner the owner for reentrancy, or null for the calling thread
+ * @param awaitedOnClose whether closing the client waits for the lease's release
  */
 public record RequestSpec(
         String name,
@@ -25,7 +26,8 @@ public record RequestSpec(
         long maxHoldNanos,
         long minimumHoldNanos,
         boolean reentrant,
-        @Nullable Object explicitOwner) {
+        @Nullable Object explicitOwner,
+        boolean awaitedOnClose) {
     /** Stands for "no limit". It is about 146 years, so that adding it to a clock reading keeps comparisons valid. */
     public static final long UNLIMITED = Long.MAX_VALUE / 2;
 
@@ -34,7 +36,7 @@ public record RequestSpec(
 
     /** Returns a request with default values. */
     public static RequestSpec of(String name) {
-        return new RequestSpec(name, DEFAULT_WAIT, null, true, UNLIMITED, 0, false, null);
+        return new RequestSpec(name, DEFAULT_WAIT, null, true, UNLIMITED, 0, false, null, false);
     }
 
     /** Returns a copy with this wait limit. */
@@ -47,12 +49,22 @@ public record RequestSpec(
                 maxHoldNanos,
                 minimumHoldNanos,
                 reentrant,
-                explicitOwner);
+                explicitOwner,
+                awaitedOnClose);
     }
 
     /** Returns a copy with this lease. */
     public RequestSpec withLease(Duration lease, boolean renew) {
-        return new RequestSpec(name, waitNanos, lease, renew, maxHoldNanos, minimumHoldNanos, reentrant, explicitOwner);
+        return new RequestSpec(
+                name,
+                waitNanos,
+                lease,
+                renew,
+                maxHoldNanos,
+                minimumHoldNanos,
+                reentrant,
+                explicitOwner,
+                awaitedOnClose);
     }
 
     /** Returns a copy with this maximum hold time. */
@@ -65,17 +77,34 @@ public record RequestSpec(
                 Math.min(nanos, UNLIMITED),
                 minimumHoldNanos,
                 reentrant,
-                explicitOwner);
+                explicitOwner,
+                awaitedOnClose);
     }
 
     /** Returns a copy with this minimum hold time. */
     public RequestSpec withMinimumHold(long nanos) {
-        return new RequestSpec(name, waitNanos, explicitLease, renewed, maxHoldNanos, nanos, reentrant, explicitOwner);
+        return new RequestSpec(
+                name, waitNanos, explicitLease, renewed, maxHoldNanos, nanos, reentrant, explicitOwner, awaitedOnClose);
     }
 
     /** Returns a reentrant copy for this owner, or for the calling thread if the owner is null. */
     public RequestSpec withReentrancy(@Nullable Object owner) {
-        return new RequestSpec(name, waitNanos, explicitLease, renewed, maxHoldNanos, minimumHoldNanos, true, owner);
+        return new RequestSpec(
+                name, waitNanos, explicitLease, renewed, maxHoldNanos, minimumHoldNanos, true, owner, awaitedOnClose);
+    }
+
+    /** Returns a copy whose release closing the client waits for. */
+    public RequestSpec withAwaitOnClose() {
+        return new RequestSpec(
+                name,
+                waitNanos,
+                explicitLease,
+                renewed,
+                maxHoldNanos,
+                minimumHoldNanos,
+                reentrant,
+                explicitOwner,
+                true);
     }
 
     /** Returns the requested lease, or the default. */

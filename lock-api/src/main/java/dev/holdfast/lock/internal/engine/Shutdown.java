@@ -2,6 +2,7 @@ package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.internal.JvmShutdown;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.spi.LockBackend;
@@ -9,9 +10,9 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +33,7 @@ final class Shutdown {
     private final ClientState client;
     private final Releaser releaser;
     private final CleanupRetrier cleanup;
+    private final CompletableFuture<Void> finished = new CompletableFuture<>();
     private volatile long closingThreadId;
 
     // Used only by the closing thread.
@@ -47,15 +49,17 @@ final class Shutdown {
         this.cleanup = cleanup;
     }
 
-    /** Closes the engine. Only the first call has an effect, and later calls do not wait for it. */
+    /** Closes the engine. Only the first call has an effect. */
     void run() {
         if (client.table().isClosed()) {
+            awaitFirstCall();
             return;
         }
         long timeoutAt = time.nanoTime() + config.closeTimeout();
         releaser.setCloseDeadline(timeoutAt + GRACE);
         CompletableFuture<Void> turnsEnded = client.table().close();
         if (turnsEnded == null) {
+            awaitFirstCall();
             return;
         }
         closingThreadId = Thread.currentThread().getId();
@@ -65,7 +69,7 @@ final class Shutdown {
             client.limiter().wakeAll();
             awaitBodies();
             List<HeldLock> locks = endHolds();
-            awaitLossListeners(locks);
+            tellHolders(locks);
             locks.addAll(releaser.endDeferrals());
             free(locks);
             if (await(turnsEnded, deadline)) {
@@ -73,14 +77,25 @@ final class Shutdown {
             }
             await(client.listeners().whenCallsEnded(), deadline);
             await(client.listeners().whenDelivered(), deadline);
-            client.log().flush();
+            await(client.log().flush(), deadline);
         } finally {
             client.loop().close();
             cleanup.close();
             disconnect(backend, time);
+            finished.complete(null);
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
+        }
+    }
+
+    /** The JVM halts when its hooks have returned. A body must not wait, because the first call waits for it. */
+    private void awaitFirstCall() {
+        if (!finished.isDone()
+                && JvmShutdown.isInProgress()
+                && client.table().openLocks().stream().noneMatch(HeldLock::protectsCurrentThread)
+                && Waits.awaitUninterruptibly(time, finished, time.nanoTime() + config.closeTimeout() + GRACE)) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -88,55 +103,64 @@ final class Shutdown {
     private void awaitBodies() {
         boolean waited = false;
         for (HeldLock lock : client.table().openLocks()) {
-            while (lock.protectsAnotherThread()) {
-                waited = true;
-                if (Deadlines.hasPassed(time, deadline)) {
-                    break;
-                }
-                await(new CompletableFuture<>(), Deadlines.earlier(deadline, time.nanoTime() + BODY_POLL_INTERVAL));
-            }
+            waited |= awaitWhile(lock::protectsAnotherThread, deadline);
         }
         if (waited) {
             deadline = Deadlines.later(deadline, time.nanoTime() + GRACE);
         }
     }
 
-    /** Ends the remaining holds and tells their holders. Returns the locks, those of running bodies first. */
+    /** Ends the remaining holds, with one warning. Returns the locks, those of running bodies first. */
     private List<HeldLock> endHolds() {
         List<HeldLock> ended = new ArrayList<>();
+        List<HeldLock> others = new ArrayList<>();
         for (HeldLock lock : client.table().openLocks()) {
             if (lock.markClosed(CLIENT_CLOSED)) {
-                ended.add(lock);
+                (lock.wasClosedUnderBody() ? ended : others).add(lock);
             }
         }
-        ended.sort(Comparator.comparing(lock -> !lock.isLeftToExpire()));
-        for (HeldLock lock : ended) {
-            EngineErrors.logIfThrown("Calling the loss listeners", lock::callListeners);
-            if (lock.isLeftToExpire()) {
-                lock.events().lost(CLIENT_CLOSED);
-            }
-        }
+        ended.forEach(lock -> lock.events().lost(CLIENT_CLOSED));
+        String running = ended.isEmpty()
+                ? ""
+                : ". Code under " + BulkRelease.describe(ended) + " is still running and no longer protected;"
+                        + " stop it earlier or raise close-timeout";
+        ended.addAll(others);
         if (!ended.isEmpty()) {
-            Log.LOGGER.log(System.Logger.Level.WARNING, describe(ended));
+            Log.warnDuringShutdown("The client was closed while it held " + BulkRelease.describe(ended) + running
+                    + ". A lock that is not released within the close timeout becomes free when its lease expires");
         }
         return ended;
     }
 
-    private static String describe(List<HeldLock> ended) {
-        List<HeldLock> running = ended.stream().filter(HeldLock::isLeftToExpire).toList();
-        return "The client was closed while it held " + BulkRelease.describe(ended) + ". "
-                + (running.isEmpty()
-                        ? "Release locks before closing the client"
-                        : "Code under " + BulkRelease.describe(running) + " is still running and no longer protected;"
-                                + " stop it earlier or raise close-timeout")
-                + ". A lock that is not released within the close timeout becomes free when its lease expires";
-    }
-
-    /** Gives the listeners half of the time that is left, so that they can stop their work before a lock is freed. */
-    private void awaitLossListeners(List<HeldLock> locks) {
+    /**
+     * Calls the loss listeners, and gives them and the running bodies half of the time that is left to stop their work.
+     * Starting many listeners takes long, so another thread does it.
+     */
+    private void tellHolders(List<HeldLock> ended) {
+        List<HeldLock> listening = ended.stream().filter(HeldLock::hasListeners).toList();
         long now = time.nanoTime();
         long until = now + Math.max(deadline - now, GRACE / 2) / 2;
-        locks.forEach(lock -> await(lock.whenListenersReturned(), until));
+        if (!listening.isEmpty()) {
+            CompletableFuture<Void> called = new CompletableFuture<>();
+            time.execute(() -> {
+                listening.forEach(lock -> EngineErrors.logIfThrown("Calling the loss listeners", lock::callListeners));
+                called.complete(null);
+            });
+            await(called, until);
+            listening.forEach(lock -> await(lock.whenListenersReturned(), until));
+        }
+        ended.forEach(lock -> awaitWhile(lock::isLeftToExpire, until));
+    }
+
+    /** Polls the condition. Returns whether it was ever true. */
+    private boolean awaitWhile(BooleanSupplier condition, long until) {
+        if (!condition.getAsBoolean()) {
+            return false;
+        }
+        while (!Deadlines.hasPassed(time, until) && condition.getAsBoolean()) {
+            await(new CompletableFuture<>(), Deadlines.earlier(until, time.nanoTime() + BODY_POLL_INTERVAL));
+        }
+        return true;
     }
 
     private void free(List<HeldLock> locks) {

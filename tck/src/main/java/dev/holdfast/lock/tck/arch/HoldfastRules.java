@@ -283,8 +283,11 @@ public final class HoldfastRules {
 
     /** Forbids access to the standard streams. */
     public static ArchRule noStandardStreams() {
-        return GeneralCodingRules.NO_CLASSES_SHOULD_ACCESS_STANDARD_STREAMS.because(
-                "a library must log through System.Logger");
+        return noClasses()
+                .that()
+                .doNotHaveFullyQualifiedName("dev.holdfast.lock.internal.Log")
+                .should(GeneralCodingRules.ACCESS_STANDARD_STREAMS)
+                .because("a library must log through System.Logger");
     }
 
     /** Forbids throwing generic exceptions. */
