@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ProbeCache<S> {
     private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.spi");
+    /** Read at open, because a class whose initializer first runs while the heap is full stays unusable. */
+    private static final System.Logger.Level LOG_LEVEL = System.Logger.Level.DEBUG;
+
     private static final long MIN_INTERVAL = Duration.ofSeconds(1).toNanos();
     private static final long MAX_INTERVAL = Duration.ofSeconds(10).toNanos();
 
@@ -249,7 +252,7 @@ public final class ProbeCache<S> {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (BackendException | RuntimeException | Error e) {
-            LOG.log(System.Logger.Level.DEBUG, "Probing the servers failed; retrying within 1 s", e);
+            LOG.log(LOG_LEVEL, "Probing the servers failed; retrying within 1 s", e);
         } finally {
             if (finish(succeeded)) {
                 launch();
