@@ -361,8 +361,8 @@ final class Mutants {
                 Mutant.of(
                         "cuts the minimum hold time short on close",
                         "internal/engine/DeferredReleases.java",
-                        "if (!hasMinimum && !lock.isLeftToExpire()) {",
-                        "if (!lock.isLeftToExpire()) {",
+                        "if (!hasMinimum && !hasBody) {",
+                        "if (!hasBody) {",
                         "B was granted",
                         "L12_closingDoesNotShortenTheLeastTime",
                         "L11_minimumHoldIsKeptAfterEarlierLocks"),
