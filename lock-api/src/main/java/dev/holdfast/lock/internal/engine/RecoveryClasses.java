@@ -19,6 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 final class RecoveryClasses {
     private static final List<Class<?>> CLASSES = List.of(
             LockSupport.class,
+            System.Logger.Level.class,
             Log.class,
             Durations.class,
             Deadlines.class,
