@@ -1,5 +1,6 @@
 package dev.holdfast.lock.etcd;
 
+import dev.holdfast.lock.testing.Background;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -89,5 +90,30 @@ class EtcdCloseIT extends SingleMemberFixture {
                     .isEmpty();
         }
         Wait.until("no watcher is left", () -> server.metric("etcd_debugging_mvcc_watcher_total") == 0);
+    }
+
+    @Test
+    void lockOfABodyThatOutlastsTheCloseTimeoutStays() throws Exception {
+        LockClient closing = clients.open(server.options("?close-timeout=100ms"));
+        CompletableFuture<Lease> running = new CompletableFuture<>();
+        CompletableFuture<Boolean> testEnded = new CompletableFuture<>();
+        var unused = Background.start(() -> closing.call(LockRequest.of("running").lease(LONG_WAIT), lease -> {
+            running.complete(lease);
+            return testEnded.join();
+        }));
+        try {
+            Lease held = running.get(20, TimeUnit.SECONDS);
+
+            closing.close();
+
+            assertThat(held.isHeld()).isFalse();
+            assertThat(clients.open(server).tryAcquire(LockRequest.of("running"))).isEmpty();
+            assertThat(server.contenders("running"))
+                    .singleElement()
+                    .satisfies(key -> assertThat(key.getCreateRevision()).isEqualTo(held.token()));
+            server.evictHolder("running");
+        } finally {
+            testEnded.complete(true);
+        }
     }
 }

@@ -243,4 +243,31 @@ class ZooKeeperSessionIT extends SingleServerFixture {
             Wait.until("the znode is deleted", () -> contenders(x) == 0);
         }
     }
+
+    @ParameterizedTest(name = "shared Curator: {0}")
+    @ValueSource(booleans = {false, true})
+    void lockOfABodyThatOutlastsTheCloseTimeoutStaysOnlyInAnOwnedSession(boolean shared) throws Exception {
+        String x = name();
+        CompletableFuture<Lease> running = new CompletableFuture<>();
+        CompletableFuture<Boolean> testEnded = new CompletableFuture<>();
+        try (CuratorFramework curator = curator(60_000)) {
+            LockClient closing = shared ? on(curator) : open(uri("?close-timeout=100ms"));
+            var unused = Background.start(() -> closing.call(request(x), lease -> {
+                running.complete(lease);
+                return testEnded.join();
+            }));
+            Lease held = running.get(20, TimeUnit.SECONDS);
+
+            closing.close();
+
+            assertThat(held.isHeld()).isFalse();
+            if (shared) {
+                Wait.until("the znode is deleted", () -> contenders(x) == 0);
+            } else {
+                assertThat(contenders(x)).isOne();
+            }
+        } finally {
+            testEnded.complete(true);
+        }
+    }
 }
