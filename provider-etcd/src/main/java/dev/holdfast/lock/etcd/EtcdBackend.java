@@ -111,6 +111,7 @@ final class EtcdBackend implements LockBackend, QueueNext, RenewTogether, Inspec
         queue.close();
         lockDelay.close();
         leasePool.close();
+        renewer.close();
         requests.close();
     }
 }

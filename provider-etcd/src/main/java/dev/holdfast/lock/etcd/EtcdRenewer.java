@@ -17,14 +17,19 @@ import org.jspecify.annotations.Nullable;
  * <p>A renewal sends three requests in parallel: a lease keep-alive, a linearizable read of the queue key, and the
  * extension of the lock-delay marker. It counts only if all three succeed and the first two have the same raft term.
  * The read is needed because etcd can confirm a keep-alive for a lease that is already being revoked.
+ *
+ * <p>Once the callers' connection has been crowded, renewals use a connection of their own. They then neither queue
+ * behind other responses on the I/O thread, nor fail when a caller's timeout makes the client reconnect.
  */
 final class EtcdRenewer {
-    private final RequestRunner requests;
+    private final RequestRunner shared;
+    private final RequestRunner reserved;
     private final LockDelay lockDelay;
     private final TimeSource time;
 
     EtcdRenewer(RequestRunner requests, LockDelay lockDelay, TimeSource time) {
-        this.requests = requests;
+        this.shared = requests;
+        this.reserved = new RequestRunner(requests.members().withOwnConnections(), time, requests.operationTimeout());
         this.lockDelay = lockDelay;
         this.time = time;
     }
@@ -50,6 +55,7 @@ final class EtcdRenewer {
 
     /** Returns the state of each hold. Renewals that one member does not confirm in time are sent to the next. */
     List<HoldState> renew(List<EtcdHold> holds, long deadline) throws InterruptedException {
+        RequestRunner requests = shared.wasCrowded() ? reserved : shared;
         List<Renewal> renewals = holds.stream().map(Renewal::new).toList();
         CompletableFuture<Void> allDecided = RequestRunner.allDone(
                 renewals.stream().map(renewal -> renewal.result).toList());
@@ -139,5 +145,9 @@ final class EtcdRenewer {
         return markerExtended
                 ? new HoldState.Held(contender.validFrom())
                 : new HoldState.Unknown(new IllegalStateException("The lock-delay marker could not be extended"));
+    }
+
+    void close() {
+        reserved.close();
     }
 }

@@ -55,9 +55,13 @@ final class FailoverSelector implements MemberSelector {
     private boolean broken;
 
     FailoverSelector(EtcdSettings settings, TimeSource time) throws BackendException {
+        this(settings, tls(settings.tls()), time);
+    }
+
+    private FailoverSelector(EtcdSettings settings, @Nullable SslContext tls, TimeSource time) {
         this.settings = settings;
         this.time = time;
-        this.tls = tls(settings.tls());
+        this.tls = tls;
         targets = settings.members().stream()
                 .map(member -> MemberSelector.target(LockOptions.show(member)))
                 .toList();
@@ -216,6 +220,11 @@ final class FailoverSelector implements MemberSelector {
     @Override
     public void onReconnect(Runnable action) {
         onReconnect = action;
+    }
+
+    @Override
+    public MemberSelector withOwnConnections() {
+        return new FailoverSelector(settings, tls, time);
     }
 
     @Override

@@ -23,6 +23,11 @@ interface MemberSelector extends AutoCloseable {
     /** Sets a non-blocking action to run at each sign that a member may have restarted. */
     void onReconnect(Runnable action);
 
+    /** Returns a selector with connections of its own, or this one if it cannot open any. */
+    default MemberSelector withOwnConnections() {
+        return this;
+    }
+
     /** Closes the connections that this object opened. */
     @Override
     void close();

@@ -1,5 +1,6 @@
 package dev.holdfast.lock.etcd;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
@@ -38,10 +39,15 @@ final class RequestRunner {
     /** How long closing waits for background requests. */
     private static final long CLOSE_TIMEOUT = Duration.ofMillis(200).toNanos();
 
+    /** The number of concurrent requests from which a connection counts as crowded. */
+    static final int CROWD = 32;
+
     private final MemberSelector members;
     private final TimeSource time;
     private final long operationTimeout;
     private final Map<Object, CompletableFuture<?>> background = new ConcurrentHashMap<>();
+    private final AtomicInteger running = new AtomicInteger();
+    private volatile boolean wasCrowded;
 
     /** @param operationTimeout the time limit of one request, in nanoseconds */
     RequestRunner(MemberSelector members, TimeSource time, long operationTimeout) {
@@ -81,6 +87,23 @@ final class RequestRunner {
 
     /** Runs a request that needs the whole connection. */
     <T> Response<T> callOn(String description, long deadline, Function<MemberConnection, CompletableFuture<T>> request)
+            throws BackendException, InterruptedException {
+        if (running.incrementAndGet() >= CROWD) {
+            wasCrowded = true;
+        }
+        try {
+            return hedge(description, deadline, request);
+        } finally {
+            running.decrementAndGet();
+        }
+    }
+
+    /** Returns whether {@link #CROWD} requests have ever run at the same time. */
+    boolean wasCrowded() {
+        return wasCrowded;
+    }
+
+    private <T> Response<T> hedge(String description, long deadline, Function<MemberConnection, CompletableFuture<T>> request)
             throws BackendException, InterruptedException {
         CompletableFuture<Integer> winner = new CompletableFuture<>();
         List<MemberRequest<T>> attempts = new ArrayList<>(1);

@@ -1,5 +1,8 @@
 package dev.holdfast.lock.etcd;
 
+import java.util.stream.IntStream;
+import java.util.List;
+import dev.holdfast.lock.testing.Background;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Checks that a client works again after errors in its background tasks and on its I/O thread. */
+/** Checks that a client works again after errors in its background tasks, and renews while its I/O thread is stuck. */
 class EtcdRecoveryIT extends SingleMemberFixture {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
 
@@ -30,19 +33,7 @@ class EtcdRecoveryIT extends SingleMemberFixture {
         try {
             TestAttempt attempt = TestAttempt.of("recovery-thread");
             Hold hold = Clients.granted(backend, attempt);
-            CompletableFuture<Void> stopped = new CompletableFuture<>();
-            // The response is held back until the callback is in place, so the callback runs on the I/O thread.
-            route.hold();
-            var unused = members.current()
-                    .client()
-                    .getKVClient()
-                    .get(TestCluster.bytes("x"))
-                    .whenComplete((response, failure) -> {
-                        stopped.complete(null);
-                        testEnded.join();
-                    });
-            route.mend();
-            stopped.get(20, TimeUnit.SECONDS);
+            stopIoThread(members, testEnded);
 
             Wait.until(
                     "a renewal is confirmed",
@@ -52,6 +43,50 @@ class EtcdRecoveryIT extends SingleMemberFixture {
             testEnded.complete(null);
             backend.close();
         }
+    }
+
+    @Test
+    void renewalsDoNotShareACrowdedConnection() throws Exception {
+        // No call times out during this test, so the stuck connection is not replaced.
+        EtcdSettings patient = EtcdSettings.read(Clients.options(route, "operation-timeout=1m"));
+        FailoverSelector members = new FailoverSelector(patient, time);
+        LockBackend backend = EtcdBackend.open(members, patient, time);
+        CompletableFuture<Void> renewed = new CompletableFuture<>();
+        try {
+            TestAttempt attempt = TestAttempt.of("recovery-crowd");
+            Hold hold = Clients.granted(backend, attempt);
+            stopIoThread(members, renewed);
+            List<CompletableFuture<HoldState>> crowd = IntStream.range(0, RequestRunner.CROWD)
+                    .mapToObj(i -> Background.start(() -> hold.check(Wait.inMillis(60_000))))
+                    .toList();
+
+            Wait.until(
+                    "a renewal is confirmed",
+                    () -> hold.renew(attempt.lease(), Wait.inMillis(1000)) instanceof HoldState.Held);
+
+            assertThat(crowd).noneMatch(CompletableFuture::isDone);
+            renewed.complete(null);
+            hold.release(Wait.inMillis(20_000));
+        } finally {
+            renewed.complete(null);
+            backend.close();
+        }
+    }
+
+    private void stopIoThread(MemberSelector members, CompletableFuture<Void> until) throws Exception {
+            CompletableFuture<Void> stopped = new CompletableFuture<>();
+            // The response is held back until the callback is in place, so the callback runs on the I/O thread.
+            route.hold();
+            var unused = members.current()
+                    .client()
+                    .getKVClient()
+                    .get(TestCluster.bytes("x"))
+                    .whenComplete((response, failure) -> {
+                        stopped.complete(null);
+                        until.join();
+                    });
+            route.mend();
+            stopped.get(20, TimeUnit.SECONDS);
     }
 
     @Test
