@@ -25,7 +25,7 @@ final class EtcdQueueEntry implements AcquireResult.Place {
     /**
      * The components that all entries of a client share.
      *
-     * @param grants limits the entries that are first in their queues, which need not wait behind the {@code polls}
+     * @param grants limits the entries whose predecessors are gone, so that a free lock does not wait behind the {@code polls}
      */
     record Context(
             ContenderQueue queue,
@@ -109,8 +109,13 @@ final class EtcdQueueEntry implements AcquireResult.Place {
     private AcquireResult checkTurnWithinLimit(long deadline, CompletableFuture<Void> cancelled)
             throws BackendException, InterruptedException {
         long timeout = context.requests().operationTimeout();
-        WaiterLimit limit = predecessors.state() == Predecessors.State.FIRST ? context.grants() : context.polls();
-        boolean permitted = limit.acquire(deadline, cancelled);
+        CompletableFuture<Void> allGone = predecessors.allGone();
+        WaiterLimit limit = context.polls();
+        boolean permitted = !allGone.isDone() && limit.acquire(deadline, cancelled, allGone);
+        if (!permitted && allGone.isDone()) {
+            limit = context.grants();
+            permitted = limit.acquire(deadline, cancelled);
+        }
         try {
             if (!permitted) {
                 throw new BackendException(

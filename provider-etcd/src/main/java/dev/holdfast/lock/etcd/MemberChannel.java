@@ -21,6 +21,7 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -56,12 +57,15 @@ final class MemberChannel implements ClientInterceptor {
     /** The start of the first call since a call last ended. */
     private final AtomicLong waitingSince = new AtomicLong(NO_CALL);
 
+    private volatile long lastResponseAt;
+
     /** @param timeout the operation timeout, in nanoseconds */
     @SuppressWarnings("deprecation") // The replacement for NioEventLoopGroup does not exist in Netty 4.1.
     MemberChannel(String target, @Nullable SslContext tls, TimeSource time, long timeout) {
         this.time = time;
         this.timeout = timeout;
         this.tls = tls;
+        this.lastResponseAt = time.nanoTime() - timeout;
         this.ioThread = new io.netty.channel.nio.NioEventLoopGroup(1, new DefaultThreadFactory("holdfast-etcd", true));
         this.channel = open(target);
     }
@@ -101,13 +105,18 @@ final class MemberChannel implements ClientInterceptor {
         CallOptions limited = options.withDeadlineAfter(timeout, TimeUnit.NANOSECONDS);
         if (MAINTENANCE_SERVICE.equals(method.getServiceName())) {
             ManagedChannel temporary = open(STATUS_TARGET.get());
-            return onClose(temporary.newCall(method, limited), temporary::shutdown);
+            return onClose(temporary.newCall(method, limited), status -> temporary.shutdown());
         }
         waitingSince.compareAndSet(NO_CALL, time.nanoTime());
-        return onClose(channel.newCall(method, limited), () -> waitingSince.set(NO_CALL));
+        return onClose(channel.newCall(method, limited), status -> {
+            waitingSince.set(NO_CALL);
+            if (status.isOk()) {
+                lastResponseAt = time.nanoTime();
+            }
+        });
     }
 
-    private static <Q, R> ClientCall<Q, R> onClose(ClientCall<Q, R> call, Runnable action) {
+    private static <Q, R> ClientCall<Q, R> onClose(ClientCall<Q, R> call, Consumer<Status> action) {
         return new SimpleForwardingClientCall<>(call) {
             @Override
             public void start(Listener<R> listener, Metadata headers) {
@@ -116,7 +125,7 @@ final class MemberChannel implements ClientInterceptor {
                             @Override
                             public void onClose(Status status, Metadata trailers) {
                                 super.onClose(status, trailers);
-                                action.run();
+                                action.accept(status);
                             }
                         },
                         headers);
@@ -131,6 +140,11 @@ final class MemberChannel implements ClientInterceptor {
     boolean isDead() {
         long since = waitingSince.get();
         return ioThread.isShuttingDown() || (since != NO_CALL && time.nanoTime() - since > timeout + timeout / 2);
+    }
+
+    /** Returns whether a call has succeeded within half of the operation timeout. */
+    boolean isResponding() {
+        return time.nanoTime() - lastResponseAt < timeout / 2;
     }
 
     /** Fails the pending calls and ends the I/O thread, without waiting. */

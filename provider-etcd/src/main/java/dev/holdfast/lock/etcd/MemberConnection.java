@@ -22,6 +22,15 @@ record MemberConnection(
         return channel != null && channel.isDead();
     }
 
+    /**
+     * Returns whether the failure calls for a new connection. A timeout does not while other calls succeed: the member is
+     * only overloaded, and restarting every request and watch would add to that.
+     */
+    boolean isBrokenBy(EtcdErrors.Failure failure) {
+        boolean overloaded = failure.text().equals(EtcdErrors.NO_RESPONSE) && channel != null && channel.isResponding();
+        return failure.connectionBroken() && !overloaded;
+    }
+
     void close() {
         try {
             client.close();

@@ -43,6 +43,7 @@ final class Predecessors {
     private long watchedFrom = NOT_WATCHING;
     private boolean watchEnded;
     private CompletableFuture<Void> wakeUp = new CompletableFuture<>();
+    private CompletableFuture<Void> allGone = new CompletableFuture<>();
 
     Predecessors(ByteSequence ownKey) {
         this.ownKey = ownKey;
@@ -101,6 +102,11 @@ final class Predecessors {
         return lock.get(() -> wakeUp);
     }
 
+    /** Returns a future that completes when no known predecessor remains, even if the contender's own key is gone. */
+    CompletableFuture<Void> allGone() {
+        return lock.get(() -> allGone);
+    }
+
     private void apply(Deletion deletion) {
         remaining.remove(deletion.key());
         ownKeyDeleted |= deletion.key().equals(ownKey);
@@ -111,6 +117,11 @@ final class Predecessors {
         lock.lock();
         try {
             mutation.run();
+            if (lastRead != null && remaining.isEmpty()) {
+                allGone.complete(null);
+            } else if (allGone.isDone()) {
+                allGone = new CompletableFuture<>();
+            }
             if (computeState() != State.WAITING) {
                 toComplete = wakeUp;
             } else if (wakeUp.isDone()) {

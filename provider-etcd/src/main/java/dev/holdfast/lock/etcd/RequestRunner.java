@@ -1,6 +1,5 @@
 package dev.holdfast.lock.etcd;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
@@ -15,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -103,7 +103,8 @@ final class RequestRunner {
         return wasCrowded;
     }
 
-    private <T> Response<T> hedge(String description, long deadline, Function<MemberConnection, CompletableFuture<T>> request)
+    private <T> Response<T> hedge(
+            String description, long deadline, Function<MemberConnection, CompletableFuture<T>> request)
             throws BackendException, InterruptedException {
         CompletableFuture<Integer> winner = new CompletableFuture<>();
         List<MemberRequest<T>> attempts = new ArrayList<>(1);
@@ -205,7 +206,7 @@ final class RequestRunner {
 
     /** Switches to another member after a failure. */
     void onFailure(MemberConnection connection, EtcdErrors.Failure failure) {
-        if (failure.connectionBroken()) {
+        if (connection.isBrokenBy(failure)) {
             members.discard(connection);
         } else {
             members.avoid(connection);
@@ -221,7 +222,7 @@ final class RequestRunner {
             members.avoid(connection);
         }
         var unused = response.whenComplete((value, failure) -> {
-            if (failure != null && EtcdErrors.classify(failure).connectionBroken()) {
+            if (failure != null && connection.isBrokenBy(EtcdErrors.classify(failure))) {
                 members.discard(connection);
             }
         });

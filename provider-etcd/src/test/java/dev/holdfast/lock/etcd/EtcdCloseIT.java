@@ -1,6 +1,5 @@
 package dev.holdfast.lock.etcd;
 
-import dev.holdfast.lock.testing.Background;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +9,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.Client;
 import java.time.Duration;
@@ -97,17 +97,19 @@ class EtcdCloseIT extends SingleMemberFixture {
         LockClient closing = clients.open(server.options("?close-timeout=100ms"));
         CompletableFuture<Lease> running = new CompletableFuture<>();
         CompletableFuture<Boolean> testEnded = new CompletableFuture<>();
-        var unused = Background.start(() -> closing.call(LockRequest.of("running").lease(LONG_WAIT), lease -> {
-            running.complete(lease);
-            return testEnded.join();
-        }));
+        var unused =
+                Background.start(() -> closing.call(LockRequest.of("running").lease(LONG_WAIT), lease -> {
+                    running.complete(lease);
+                    return testEnded.join();
+                }));
         try {
             Lease held = running.get(20, TimeUnit.SECONDS);
 
             closing.close();
 
             assertThat(held.isHeld()).isFalse();
-            assertThat(clients.open(server).tryAcquire(LockRequest.of("running"))).isEmpty();
+            assertThat(clients.open(server).tryAcquire(LockRequest.of("running")))
+                    .isEmpty();
             assertThat(server.contenders("running"))
                     .singleElement()
                     .satisfies(key -> assertThat(key.getCreateRevision()).isEqualTo(held.token()));

@@ -1,8 +1,5 @@
 package dev.holdfast.lock.etcd;
 
-import java.util.stream.IntStream;
-import java.util.List;
-import dev.holdfast.lock.testing.Background;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,11 +7,15 @@ import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.RefusingTime;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import io.grpc.Status;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a client works again after errors in its background tasks, and renews while its I/O thread is stuck. */
@@ -73,20 +74,36 @@ class EtcdRecoveryIT extends SingleMemberFixture {
         }
     }
 
+    @Test
+    void timeoutBreaksOnlyAConnectionWithoutOtherResponses() throws Exception {
+        EtcdErrors.Failure timeout = EtcdErrors.classify(Status.DEADLINE_EXCEEDED.asException());
+        try (FailoverSelector members =
+                new FailoverSelector(EtcdSettings.read(server.options("?operation-timeout=1m")), time)) {
+            MemberConnection connection = members.current();
+            assertThat(connection.isBrokenBy(timeout)).isTrue();
+
+            connection.client().getKVClient().get(TestCluster.bytes("x")).get(20, TimeUnit.SECONDS);
+
+            Wait.until("the response is recorded", () -> !connection.isBrokenBy(timeout));
+            assertThat(connection.isBrokenBy(EtcdErrors.classify(Status.UNAVAILABLE.asException())))
+                    .isTrue();
+        }
+    }
+
     private void stopIoThread(MemberSelector members, CompletableFuture<Void> until) throws Exception {
-            CompletableFuture<Void> stopped = new CompletableFuture<>();
-            // The response is held back until the callback is in place, so the callback runs on the I/O thread.
-            route.hold();
-            var unused = members.current()
-                    .client()
-                    .getKVClient()
-                    .get(TestCluster.bytes("x"))
-                    .whenComplete((response, failure) -> {
-                        stopped.complete(null);
-                        until.join();
-                    });
-            route.mend();
-            stopped.get(20, TimeUnit.SECONDS);
+        CompletableFuture<Void> stopped = new CompletableFuture<>();
+        // The response is held back until the callback is in place, so the callback runs on the I/O thread.
+        route.hold();
+        var unused = members.current()
+                .client()
+                .getKVClient()
+                .get(TestCluster.bytes("x"))
+                .whenComplete((response, failure) -> {
+                    stopped.complete(null);
+                    until.join();
+                });
+        route.mend();
+        stopped.get(20, TimeUnit.SECONDS);
     }
 
     @Test

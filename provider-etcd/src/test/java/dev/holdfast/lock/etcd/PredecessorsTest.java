@@ -142,4 +142,17 @@ class PredecessorsTest {
 
         assertThat(predecessors.state()).isNotEqualTo(State.FIRST);
     }
+
+    @Test
+    void reportsThatAllPredecessorsAreGoneEvenWithoutItsOwnKey() {
+        reads("a");
+        predecessors.deleted(List.of(new Deletion(key("own"), 61)));
+        assertThat(predecessors.allGone()).isNotDone();
+
+        deleted("a", 62);
+        assertThat(predecessors.allGone()).isDone();
+
+        predecessors.update(view(63, true, "b"));
+        assertThat(predecessors.allGone()).isNotDone();
+    }
 }

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.spi.support;
 
 import dev.holdfast.lock.spi.TimeSource;
+import java.util.Arrays;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -36,9 +37,9 @@ public final class WaiterLimit {
     /**
      * Waits for a permit, which the same thread must {@link #release}.
      *
-     * @return false if the deadline or the cancellation came first
+     * @return false if the deadline or one of the signals came first
      */
-    public boolean acquire(long deadline, CompletableFuture<?> cancelled) throws InterruptedException {
+    public boolean acquire(long deadline, CompletableFuture<?>... stopSignals) throws InterruptedException {
         Permits permits = permits();
         CompletableFuture<Boolean> turn = new CompletableFuture<>();
         mutex.lock();
@@ -52,7 +53,9 @@ public final class WaiterLimit {
             mutex.unlock();
         }
         try {
-            time.awaitAny(deadline, turn, cancelled);
+            CompletableFuture<?>[] signals = Arrays.copyOf(stopSignals, stopSignals.length + 1);
+            signals[stopSignals.length] = turn;
+            time.awaitAny(deadline, signals);
         } catch (InterruptedException | RuntimeException | Error e) {
             if (!turn.complete(false)) {
                 release();
