@@ -13,9 +13,7 @@ class ZooKeeperHolderScenarioIT {
     void holderSurvives(HolderScenario scenario) throws Exception {
         // The scenario leaves its znodes behind.
         try (Ensemble server = Ensemble.start(1)) {
-            // The rival in MANY_WAITERS requests leases of a minute, which a shorter session refuses.
-            String session = scenario == HolderScenario.MANY_WAITERS ? "60s" : "6s";
-            scenario.assertSurvived("zookeeper://" + server.servers() + "?session-timeout=" + session);
+            scenario.assertSurvived("zookeeper://" + server.servers() + "?session-timeout=6s");
         }
     }
 }

@@ -138,7 +138,7 @@ final class HolderScenarioMain {
         LockClient rival = LockProviders.open(uri);
         List<Lease> taken = new ArrayList<>();
         for (int i = 0; i < WAITERS; i++) {
-            taken.add(rival.acquire(request("name-" + i).lease(PATIENCE)));
+            taken.add(rival.acquire(LockRequest.of(prefix + "name-" + i).waitUpTo(PATIENCE)));
         }
         Lease unrelated = client.acquire(request("unrelated"));
         CountDownLatch start = new CountDownLatch(1);
