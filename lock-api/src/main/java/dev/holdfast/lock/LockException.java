@@ -1,5 +1,6 @@
 package dev.holdfast.lock;
 
+import dev.holdfast.lock.internal.config.Limits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,8 +16,10 @@ public abstract sealed class LockException extends RuntimeException
                 LockUnavailableException,
                 StaleTokenException {
     private static final long serialVersionUID = 1L;
+    /** A message may quote an option's value or a server's response, of any length. */
+    private static final int MAX_MESSAGE_LENGTH = 4100;
 
-    LockException(String message, @Nullable Throwable cause) {
-        super(message, cause);
+    LockException(@Nullable String message, @Nullable Throwable cause) {
+        super(message == null ? null : Limits.shorten(message, MAX_MESSAGE_LENGTH), cause);
     }
 }

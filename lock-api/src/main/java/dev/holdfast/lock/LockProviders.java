@@ -41,6 +41,13 @@ public final class LockProviders {
                                     + ", for example to redis://localhost:6379, or pass a URI to open",
                             ProviderDiscovery.search().summary()));
         }
+        if (uri.indexOf('\uFFFD') >= 0) {
+            // The JVM has replaced bytes that it could not decode, so the URI could select other locks.
+            throw new LockConfigurationException(
+                    URI_PROPERTY + " (or " + URI_VARIABLE + ") cannot be read",
+                    List.of("it has characters that are invalid in this process's locale; percent-encode them, or set"
+                            + " LC_ALL=C.UTF-8"));
+        }
         return open(uri, requires);
     }
 

@@ -52,6 +52,23 @@ class OptionLimitsTest {
         assertRefused(() -> LockProviders.open(form.formatted(HUGE)), "the limit is 65536");
     }
 
+    @Test
+    void shortensTheMessageOfEveryException() {
+        assertThat(new LockRefusedException("Cannot open " + HUGE + ": the remedy", null).getMessage())
+                .hasSizeLessThanOrEqualTo(4100)
+                .endsWith("the remedy");
+    }
+
+    @Test
+    void refusesAConfiguredUriThatTheJvmCouldNotDecode() {
+        System.setProperty(LockProviders.URI_PROPERTY, "memory://hush/m\uFFFD\uFFFDnchen");
+        try {
+            assertRefused(() -> LockProviders.open(), "LC_ALL=C.UTF-8");
+        } finally {
+            System.clearProperty(LockProviders.URI_PROPERTY);
+        }
+    }
+
     static Stream<Named<Consumer<LockOptions.Builder>>> largeParts() {
         return Stream.of(
                 named("scheme", builder -> builder.scheme(HUGE)),
