@@ -95,7 +95,7 @@ public final class LockRequest {
      * <p><b>If the client closes earlier</b>, it leaves the rest of that time to the server. If the process exits instead,
      * or the backend cannot set the lock's expiry, a server that expires leases ({@link HoldModel#LEASE}) keeps the lock
      * until its lease ends; a shorter lease is extended to the minimum hold time. Where a session or a connection holds
-     * the lock, the lock becomes free earlier.
+     * the lock, the lock ends with it, usually earlier.
      *
      * <p>The minimum also applies if the lease expires, but not if the lock is revoked or the acquire call throws. A
      * reentrant lease has the minimum of the outer lease. If {@link #fixedLease} or {@link #maxHold} is shorter than the

@@ -60,7 +60,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void theLockIsReleasedForAllClientsAfterFourHandovers() throws Exception {
+    void theLockIsReleasedForAllClientsAfterFourHandoffs() throws Exception {
         timed(() -> {
             List<String> steps = new CopyOnWriteArrayList<>();
             try (LockClient client = handing((memory, from, to, deadline) -> {
@@ -168,7 +168,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aFairBackendGetsNoHandovers() throws Exception {
+    void aFairBackendGetsNoHandoffs() throws Exception {
         timed(() -> {
             provider.handing = (memory, from, to, deadline) -> {
                 handOvers.incrementAndGet();
@@ -186,7 +186,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aHandoverWithAnUnknownOutcomeLeavesNothing() throws Exception {
+    void aHandoffWithAnUnknownOutcomeLeavesNothing() throws Exception {
         timed(() -> {
             for (boolean done : List.of(true, false)) {
                 try (LockClient client = handing((memory, from, to, deadline) -> {
@@ -211,9 +211,9 @@ class HandOverTest extends VirtualTimeTestBase {
         });
     }
 
-    /** The handover succeeds, its response is lost, and the waiter gives up before it can retry. */
+    /** The handoff succeeds, its response is lost, and the waiter gives up before it can retry. */
     @Test
-    void anUnconfirmedHandoverIsUndone() throws Exception {
+    void anUnconfirmedHandoffIsUndone() throws Exception {
         timed(() -> {
             try (LockClient client = handing((memory, from, to, deadline) -> {
                         memory.handOver(from, to, deadline);
@@ -233,7 +233,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aRefusedHandoverFallsBackToARelease() throws Exception {
+    void aRefusedHandoffFallsBackToARelease() throws Exception {
         timed(() -> {
             for (BackendException.Kind kind :
                     List.of(BackendException.Kind.REFUSED, BackendException.Kind.UNAVAILABLE)) {
@@ -289,7 +289,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void anInterruptDuringAHandoverLeavesTheLockFree() throws Exception {
+    void anInterruptDuringAHandoffLeavesTheLockFree() throws Exception {
         timed(() -> {
             try (LockClient client = handing();
                     LockClient other = other()) {
@@ -317,7 +317,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void closingDuringAHandoverLeavesTheLockFree() throws Exception {
+    void closingDuringAHandoffLeavesTheLockFree() throws Exception {
         timed(() -> {
             LockClient client = handing();
             Lease held = client.acquire(X);
@@ -333,9 +333,9 @@ class HandOverTest extends VirtualTimeTestBase {
         });
     }
 
-    /** The wait limit passes during the handover. The waiter returns in time, and the lock is freed. */
+    /** The wait limit passes during the handoff. The waiter returns in time, and the lock is freed. */
     @Test
-    void aHangingHandoverRespectsTheWaitLimit() throws Exception {
+    void aHangingHandoffRespectsTheWaitLimit() throws Exception {
         timed(() -> {
             try (LockClient client = handing();
                     LockClient other = other()) {
@@ -354,7 +354,7 @@ class HandOverTest extends VirtualTimeTestBase {
         });
     }
 
-    /** The handover is rejected, and the release that replaces it hangs. */
+    /** The handoff is rejected, and the release that replaces it hangs. */
     @Test
     void aHangingFallbackReleaseRespectsTheWaitLimit() throws Exception {
         timed(() -> {
@@ -399,7 +399,7 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aWaiterWithLittleTimeLeftGetsNoHandover() throws Exception {
+    void aWaiterWithLittleTimeLeftGetsNoHandoff() throws Exception {
         timed(() -> {
             try (LockClient client = handing()) {
                 Lease held = client.acquire(X);

@@ -20,9 +20,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks holders that are partitioned from a three-member cluster, or whose member is. */
-@Tag("full")
 class EtcdPartitionIT extends ThreeMemberFixture {
     @Test
+    @Tag("full")
     void partitionedHolderLosesItsLeaseBeforeTheNextGrant() throws Exception {
         LinkRoute route = clients.route(cluster.nodes());
         LockClient a = clients.open(route, "operation-timeout=1s");
@@ -45,6 +45,7 @@ class EtcdPartitionIT extends ThreeMemberFixture {
     }
 
     @Test
+    @Tag("full")
     void holderSwitchesAwayFromAPartitionedMember() throws Exception {
         LinkRoute route = clients.route(cluster.nodes());
         LockClient a = clients.open(route, "operation-timeout=1s");
@@ -132,7 +133,9 @@ class EtcdPartitionIT extends ThreeMemberFixture {
                 "%s: ms from LOST to the next grant, 50 locks:%s; minimum %d; LOST reported at most %d ms after expiry%n",
                 scenario, gaps, minGap / 1_000_000, maxLateness / 1_000_000);
         assertThat(minGap).as("time from the loss to the next grant").isNotNegative();
-        assertThat(Duration.ofNanos(maxLateness)).isLessThan(Duration.ofMillis(250));
+        if ("full".equals(System.getProperty("holdfast.profile"))) {
+            assertThat(Duration.ofNanos(maxLateness)).isLessThan(Duration.ofMillis(250));
+        }
         route.mend();
     }
 }

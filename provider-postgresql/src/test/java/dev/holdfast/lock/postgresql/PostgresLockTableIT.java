@@ -1,5 +1,6 @@
 package dev.holdfast.lock.postgresql;
 
+import dev.holdfast.lock.testing.TroubledTime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

@@ -275,7 +275,7 @@ class RedisQueueIT {
     }
 
     @Test
-    void handoverKeepsTheQueueAndIsIdempotent() throws Exception {
+    void handoffKeepsTheQueueAndIsIdempotent() throws Exception {
         Hold held = granted(holder);
         Waiter other = new Waiter();
         HandOver handing = (HandOver) holder;

@@ -20,6 +20,7 @@ import org.redisson.Redisson;
 import redis.clients.jedis.Jedis;
 
 /** Runs each kind of application client on each topology, with no other Redis library on its class path. */
+@Tag("full")
 class SharedClientMatrixIT {
     /** The version that the provider is compiled against. */
     static final String CURRENT = "current";
@@ -38,19 +39,16 @@ class SharedClientMatrixIT {
 
     @ParameterizedTest(name = "{0} on {1}")
     @CsvSource({"Lettuce, SINGLE", "Lettuce, SENTINEL", "Redisson, CLUSTER", "RedisClusterClient, CLUSTER"})
-    @Tag("full")
     void currentVersions(String type, String topology) throws Exception {
         run(SharedClientScenario.class, loader(type, CURRENT), type, topology, false, healthyServers(topology));
     }
 
-    @Tag("full")
     @ParameterizedTest(name = "{0} {1} on {2}")
     @MethodSource({"lettuce", "redisson", "jedis"})
     void allVersions(String type, String version, String topology) throws Exception {
         run(SharedClientScenario.class, loader(type, version), type, topology, false, healthyServers(topology));
     }
 
-    @Tag("full")
     @ParameterizedTest(name = "{0} on {1}")
     @CsvSource({
         "Lettuce, SENTINEL",
@@ -65,7 +63,6 @@ class SharedClientMatrixIT {
         run(SharedClientScenario.class, loader(type, CURRENT), type, topology, true, healthyServers(topology));
     }
 
-    @Tag("full")
     @ParameterizedTest(name = "Redisson {0} on {1}")
     @CsvSource({"3.27.0, SENTINEL", "3.27.0, CLUSTER", "current, SENTINEL", "current, CLUSTER"})
     void redissonLayoutBesideRLock(String version, String topology) throws Exception {

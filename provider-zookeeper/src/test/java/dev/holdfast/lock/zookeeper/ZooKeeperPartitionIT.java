@@ -23,7 +23,6 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests holders that are partitioned from the ensemble, or whose server is. */
 @Timeout(150)
-@Tag("full")
 class ZooKeeperPartitionIT extends EnsembleFixture {
     private static final int LOCKS = 50;
 
@@ -36,6 +35,7 @@ class ZooKeeperPartitionIT extends EnsembleFixture {
     }
 
     @Test
+    @Tag("full")
     void partitionedClientLosesItsLeasesBeforeTheNextGrant() throws Exception {
         try (Link link = Link.to(() -> ensemble.follower().address())) {
             assertLossPrecedesNextGrant(
@@ -62,6 +62,7 @@ class ZooKeeperPartitionIT extends EnsembleFixture {
     }
 
     @Test
+    @Tag("full")
     void clientOfAPausedFollowerLosesItsLeasesBeforeTheNextGrant() throws Exception {
         Node follower = ensemble.follower();
         assertLossPrecedesNextGrant(
@@ -130,7 +131,9 @@ class ZooKeeperPartitionIT extends EnsembleFixture {
             System.out.printf("%s: ms from isHeld() false to the next grant %s%n", scenario, Arrays.toString(gaps));
             System.out.printf("%s: ms from isHeld() false to LOST %s%n", scenario, Arrays.toString(delays));
             assertThat(Arrays.stream(gaps).min().orElseThrow()).isNotNegative();
-            assertThat(Arrays.stream(delays).max().orElseThrow()).isLessThanOrEqualTo(250);
+            if ("full".equals(System.getProperty("holdfast.profile"))) {
+                assertThat(Arrays.stream(delays).max().orElseThrow()).isLessThanOrEqualTo(250);
+            }
         }
     }
 }

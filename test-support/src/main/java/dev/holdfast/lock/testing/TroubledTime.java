@@ -1,26 +1,28 @@
-package dev.holdfast.lock.postgresql;
+package dev.holdfast.lock.testing;
 
 import dev.holdfast.lock.spi.TimeSource;
-import dev.holdfast.lock.testing.Wait;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** A real clock that can suspend a thread in its waits, drop timers, and refuse tasks as if the heap were full. */
-final class TroubledTime implements TimeSource {
+public final class TroubledTime implements TimeSource {
     /** The threads that are inside {@link #await}. */
-    final Set<Thread> waiting = ConcurrentHashMap.newKeySet();
+    public final Set<Thread> waiting = ConcurrentHashMap.newKeySet();
     /** The threads that do not return from {@link #await} until {@link #recover()}. */
-    final Set<Thread> suspended = ConcurrentHashMap.newKeySet();
+    public final Set<Thread> suspended = ConcurrentHashMap.newKeySet();
     /** How many more tasks and timers are accepted. A negative value shows that one was refused. */
-    final AtomicInteger accepted = new AtomicInteger(Integer.MAX_VALUE);
+    public final AtomicInteger accepted = new AtomicInteger(Integer.MAX_VALUE);
 
-    volatile boolean dropsTimers;
-    volatile Runnable lastTimerTask = () -> {};
+    public final AtomicInteger refusedTasks = new AtomicInteger();
+
+    public volatile boolean refusesTasks;
+    public volatile boolean dropsTimers;
+    public volatile Runnable lastTimerTask = () -> {};
     private final CompletableFuture<Void> resumed = new CompletableFuture<>();
 
-    void recover() {
+    public void recover() {
         accepted.set(Integer.MAX_VALUE);
         resumed.complete(null);
     }
@@ -45,6 +47,9 @@ final class TroubledTime implements TimeSource {
 
     @Override
     public void execute(Runnable task) {
+        if (refusesTasks) {
+            throw new InternalError("task " + refusedTasks.incrementAndGet() + " was refused by the test");
+        }
         acceptOrRefuse();
         Wait.TIME.execute(task);
     }
