@@ -88,7 +88,9 @@ public final class ProbeCache<S> {
     public void publish(S snapshot) {
         Observed observed = guarantees.apply(snapshot);
         mutex.run(() -> {
-            boolean same = observed.equals(latest.observed);
+            // On JDK 17, a record's own equals() pins its class loader, and with it an undeployed application.
+            boolean same = observed.effective().equals(latest.observed.effective())
+                    && observed.reasons().equals(latest.observed.reasons());
             changed = !observed.effective().equals(baseline.effective());
             // The engine detects a change by object identity.
             latest = new Entry<>(snapshot, same ? latest.observed : observed);
