@@ -62,6 +62,24 @@ final class RedisFailoverCheck {
         }
     }
 
+    /**
+     * Stops tracking a hold whose release is about to be sent. The caller runs the result when the request has ended,
+     * because a repetition that overtook the request would make the lease look lost.
+     */
+    Runnable beginRelease(String ownerId) {
+        TrackedHold ended = byOwnerId.remove(ownerId);
+        long sentAt = time.nanoTime();
+        return () -> {
+            if (ended != null) {
+                released.add(ended.key, ownerId);
+                if (sentAt - lastFailoverAt < 0) {
+                    // The former primary may have received the release, too late for the failover's repetition.
+                    released.repeat(ended.key, ownerId);
+                }
+            }
+        };
+    }
+
     /** Starts checking all locks, and repeating the latest releases, in the background. */
     void primaryChanged() {
         lastFailoverAt = time.nanoTime();

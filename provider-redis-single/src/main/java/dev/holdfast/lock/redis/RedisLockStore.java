@@ -65,9 +65,13 @@ final class RedisLockStore {
 
     /** Releases the lock if this owner holds it. */
     ReleaseOutcome release(String key, String ownerId, long deadline) throws BackendException, InterruptedException {
-        failoverCheck.forget(ownerId);
-        Reply reply = connector.run(layout.release, deadline, releaseArguments(key, ownerId));
-        return RedisReplies.integer(reply) == 1 ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
+        Runnable whenEnded = failoverCheck.beginRelease(ownerId);
+        try {
+            Reply reply = connector.run(layout.release, deadline, releaseArguments(key, ownerId));
+            return RedisReplies.integer(reply) == 1 ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
+        } finally {
+            whenEnded.run();
+        }
     }
 
     private byte[][] releaseArguments(String key, String ownerId) {

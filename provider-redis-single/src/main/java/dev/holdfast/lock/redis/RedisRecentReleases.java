@@ -66,6 +66,11 @@ final class RedisRecentReleases {
         time.execute(() -> send(calls, MAX_TRIES));
     }
 
+    /** Starts repeating one release in the background. */
+    void repeat(String key, String ownerId) {
+        time.execute(() -> send(List.<byte[][]>of(arguments.apply(key, ownerId)), MAX_TRIES));
+    }
+
     private void send(List<byte[][]> calls, int triesLeft) {
         if (closed || calls.isEmpty()) {
             return;
