@@ -121,7 +121,7 @@ class RedisLockIT {
     }
 
     @Test
-    void closingReleasesManyLocksWithoutWarnings() throws Exception {
+    void closingReleasesManyLocksWithOneWarning() throws Exception {
         Set<Thread> before = Thread.getAllStackTraces().keySet();
         try (LoggedWarnings logged = new LoggedWarnings();
                 Jedis admin = server.admin()) {
@@ -144,7 +144,7 @@ class RedisLockIT {
             assertThat(Wait.since(closed)).isLessThan(TimeLimits.since(closed, Duration.ofSeconds(3)));
             Wait.pass(Duration.ofMillis(600));
             assertThat(server.lockScriptCalls()).isZero();
-            assertThat(logged.lines()).isEmpty();
+            assertThat(logged.lines()).singleElement().asString().contains("closed while it held 50 locks");
         }
     }
 
@@ -168,6 +168,7 @@ class RedisLockIT {
                 b.acquire(LockRequest.of(name).waitUpTo(Duration.ofSeconds(1))).release();
             }
             assertThat(logged.lines())
+                    .filteredOn(line -> !line.contains("closed while it held"))
                     .singleElement()
                     .satisfies(line -> assertThat(line).contains("\"y\"").contains("WRONGTYPE"));
             Wait.until("y has expired", () -> !admin.exists("holdfast:lock:y"));

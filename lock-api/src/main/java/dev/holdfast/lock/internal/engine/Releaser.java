@@ -1,5 +1,6 @@
 package dev.holdfast.lock.internal.engine;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -24,6 +25,8 @@ final class Releaser {
     private final LeaseRenewer renewer;
     private final CleanupRetrier cleanup;
     private final DeferredReleases deferred;
+
+    private final AtomicBoolean loggedRefusal = new AtomicBoolean();
 
     /** Applies only once the table is closed. */
     private volatile long closeDeadline;
@@ -163,7 +166,7 @@ final class Releaser {
      * Frees a lock on the server and then locally. A closing client leaves a lock with a running body or minimum hold
      * time left to the server instead. Works on an interrupted thread, and preserves its flag.
      *
-     * @param warn whether to log a release that is not confirmed
+     * @param warn whether to log a release that is not confirmed; otherwise only a refusal is logged, once per client
      */
     ReleaseOutcome free(HeldLock lock, boolean warn) {
         boolean interrupted = Thread.interrupted();
@@ -215,7 +218,8 @@ final class Releaser {
                 }
             }
         }
-        if (warn && outcome == ReleaseOutcome.UNKNOWN) {
+        boolean refused = failure instanceof BackendException e && e.kind() == BackendException.Kind.REFUSED;
+        if (outcome == ReleaseOutcome.UNKNOWN && (warn || (refused && !loggedRefusal.getAndSet(true)))) {
             log.log(
                     System.Logger.Level.WARNING,
                     "Release of lock " + lock + " was not confirmed; retrying in the background"
