@@ -9,6 +9,8 @@ import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.logging.Level;
@@ -46,7 +48,20 @@ public final class Holdfast {
 
     /** Runs the command and exits the JVM. */
     public static void main(String[] args) {
+        initializeLogging();
         System.exit(commandLine(writer(System.out), writer(System.err)).execute(NativeText.arguments(args)));
+    }
+
+    /** On JDK 17, the first {@link System#getLogger} fails for good if the locale cannot encode the working directory. */
+    private static void initializeLogging() {
+        String directory = System.getProperty("user.dir");
+        try {
+            var unused = Path.of(directory);
+        } catch (InvalidPathException e) {
+            System.setProperty("user.dir", "/");
+            var unused = System.getLogger(LIBRARY_LOGGER.getName());
+            System.setProperty("user.dir", directory);
+        }
     }
 
     /** Returns the command, writing to the given streams. */

@@ -1,11 +1,46 @@
 package dev.holdfast.lock.internal;
 
+import java.util.ResourceBundle;
+import org.jspecify.annotations.Nullable;
+
 /** Writes to the library's logger, {@code dev.holdfast.lock}. */
 public final class Log {
     /** The logger. Callers use it directly, so that log records name the calling class as their source. */
-    public static final System.Logger LOGGER = System.getLogger("dev.holdfast.lock");
+    public static final System.Logger LOGGER = open("dev.holdfast.lock");
 
     private Log() {}
+
+    /** JDK 17 has no loggers if the locale cannot encode the working directory. Locks must work there too. */
+    private static System.Logger open(String name) {
+        try {
+            return System.getLogger(name);
+        } catch (LinkageError noLogging) {
+            return new StandardErrorLogger(name);
+        }
+    }
+
+    private record StandardErrorLogger(String getName) implements System.Logger {
+        @Override
+        public boolean isLoggable(Level level) {
+            return level.compareTo(Level.WARNING) >= 0;
+        }
+
+        @Override
+        public void log(Level level, @Nullable ResourceBundle bundle, String message, @Nullable Throwable cause) {
+            if (isLoggable(level)) {
+                printWarning(cause == null ? message : message + ": " + cause);
+            }
+        }
+
+        @Override
+        public void log(Level level, @Nullable ResourceBundle bundle, String message, Object @Nullable ... unused) {
+            log(level, bundle, message, (Throwable) null);
+        }
+    }
+
+    private static void printWarning(String message) {
+        System.err.println("WARNING: " + message);
+    }
 
     /**
      * Logs a warning that may arise in a shutdown hook. The JDK's own logging drops its handlers as soon as the hooks
@@ -15,7 +50,7 @@ public final class Log {
         LOGGER.log(System.Logger.Level.WARNING, message);
         boolean jdkLogging = LOGGER.getClass().getName().startsWith("sun.util.logging.");
         if (jdkLogging && JvmShutdown.isInProgress() && LOGGER.isLoggable(System.Logger.Level.WARNING)) {
-            System.err.println("WARNING: " + message);
+            printWarning(message);
         }
     }
 

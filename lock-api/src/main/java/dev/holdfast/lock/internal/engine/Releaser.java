@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.engine;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -12,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Frees locks whose holds have ended: first on the server, then for this client's own waiters. */
 final class Releaser {
