@@ -13,6 +13,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.h2.jdbcx.JdbcDataSource;
 
@@ -21,6 +23,7 @@ import org.h2.jdbcx.JdbcDataSource;
  * then A resumes and writes. Without fencing B's sale is lost. With fencing A's late write is rejected.
  */
 public final class PausedHolder {
+    private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
     static final String SKU = "chair";
     static final int STOCK = 10;
     static final int BY_A = 1;
@@ -32,6 +35,8 @@ public final class PausedHolder {
 
     /** Runs the scenario with each kind of inventory, on the backend URI in the first argument or in memory. */
     public static void main(String[] arguments) throws InterruptedException {
+        // Seller A loses its lease on purpose, so the warnings about that would only obscure the output.
+        LIBRARY_LOGGER.setLevel(Level.SEVERE);
         PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         JdbcDataSource database = new JdbcDataSource();
         database.setURL("jdbc:h2:mem:shop;DB_CLOSE_DELAY=-1");

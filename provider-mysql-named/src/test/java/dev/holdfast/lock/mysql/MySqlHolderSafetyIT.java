@@ -1,6 +1,5 @@
 package dev.holdfast.lock.mysql;
 
-import dev.holdfast.lock.testing.TroubledTime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -17,6 +16,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
+import dev.holdfast.lock.testing.TroubledTime;
 import dev.holdfast.lock.testing.Wait;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.postgresql;
 
-import dev.holdfast.lock.testing.TroubledTime;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -15,6 +14,7 @@ import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
+import dev.holdfast.lock.testing.TroubledTime;
 import dev.holdfast.lock.testing.Wait;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;

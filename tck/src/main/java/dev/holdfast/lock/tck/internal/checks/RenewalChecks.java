@@ -264,7 +264,8 @@ public interface RenewalChecks {
         List<Lease> leases = new ArrayList<>();
         for (String x : ctx.newLockNames(6)) {
             leases.add(a.assertAcquires(ctx.request(x)));
-            ctx.sleep(ctx.lease().dividedBy(40));
+            // Renewals that are due within a thirtieth of the lease would share one request, and hang together.
+            ctx.sleep(ctx.lease().dividedBy(15));
         }
         // The next renewal hangs until the operation timeout.
         a.delayNextRequestInUse();
