@@ -17,6 +17,9 @@ import java.util.stream.Collectors;
  * meets no requirement.
  */
 public final class Require {
+    /** Parsing stops here, so that a long invalid text is refused quickly. */
+    private static final int MAX_PROBLEMS = 20;
+
     private static final String SYNTAX = "expected correctness, fencing:" + alternatives(Fencing.values())
             + ", fifo, reentrant, or survives:PROPERTY:FAULT with " + alternatives(Property.values()) + " and "
             + alternatives(claimable()) + " (join several faults with +)";
@@ -109,6 +112,9 @@ public final class Require {
                 requires.add(parseEntry(word.strip()));
             } catch (IllegalArgumentException e) {
                 problems.add(Names.quoted(word.strip()) + ": " + e.getMessage());
+            }
+            if (problems.size() == MAX_PROBLEMS) {
+                break;
             }
         }
         if (!problems.isEmpty()) {

@@ -144,6 +144,24 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
         });
     }
 
+    @Test
+    void aSessionThatIsTooShortForTheMinimumHoldStillKeepsTheLockOfABody() throws Exception {
+        provider.observed = new LockBackend.Observed(
+                provider.declared().toBuilder().hold(HoldModel.SESSION).build(), List.of());
+        provider.hold = granted -> new ScriptedProvider.ScriptedHold(granted) {
+            @Override
+            public boolean expireAfter(Duration remaining, long deadline) {
+                return remaining.compareTo(s(30)) <= 0;
+            }
+        };
+        timed(() -> {
+            LockClient client = open();
+            assertThatThrownBy(() -> client.run(X.holdAtLeast(s(600)), lease -> join(startClosing(client))))
+                    .isInstanceOf(LeaseLostException.class);
+            assertThat(other().tryAcquire(X)).isEmpty();
+        });
+    }
+
     private boolean isTakenAfter(Duration delay) {
         try {
             time.sleep(delay);

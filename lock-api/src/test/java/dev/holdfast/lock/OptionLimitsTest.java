@@ -69,6 +69,14 @@ class OptionLimitsTest {
         }
     }
 
+    @Test
+    void stopsAtTheFirstInvalidRequirements() {
+        assertThatThrownBy(() -> Require.parse("a,".repeat(30_000)))
+                .isInstanceOfSatisfying(
+                        LockConfigurationException.class,
+                        e -> assertThat(e.problems()).hasSize(20));
+    }
+
     static Stream<Named<Consumer<LockOptions.Builder>>> largeParts() {
         return Stream.of(
                 named("scheme", builder -> builder.scheme(HUGE)),

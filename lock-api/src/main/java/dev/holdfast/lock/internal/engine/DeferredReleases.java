@@ -101,11 +101,16 @@ final class DeferredReleases {
                 ? Deadlines.later(lock.minimumHoldUntil(), lock.validity().validUntil())
                 : lock.minimumHoldUntil();
         Duration remaining = Duration.ofNanos(Math.max(1, until - time.nanoTime()));
+        boolean keptForBody = false;
         String reason = "the backend cannot set its expiry";
         try {
             if (lock.hold().expireAfter(remaining, deadline)) {
                 return true;
             }
+            // A session that cannot last for the minimum hold time may still last for the body's lease.
+            keptForBody = hasBody
+                    && hasMinimum
+                    && lock.hold().expireAfter(lock.remaining().plusNanos(1), deadline);
         } catch (BackendException | RuntimeException e) {
             reason = EngineErrors.describe(e);
         } catch (InterruptedException e) {
@@ -115,7 +120,7 @@ final class DeferredReleases {
         if (hasMinimum) {
             warnAboutMinimumHold(lock, reason);
         }
-        return keptByServer;
+        return keptByServer || keptForBody;
     }
 
     /** Only the first lock gets a warning, because the others have the same cause and remedy. */
