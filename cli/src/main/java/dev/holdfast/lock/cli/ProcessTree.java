@@ -83,7 +83,8 @@ final class ProcessTree {
         Process process = null;
         try {
             List<String> launcher = new ArrayList<>(newSession);
-            launcher.addAll(Shell.command(watcher.gate() + execScript(command, environment)));
+            launcher.addAll(launch(watcher, withReservedVariables(command), environment));
+            builder.environment().keySet().removeAll(Shell.RESERVED_VARIABLES);
             process = builder.command(launcher).start();
             watcher.watch(process.pid());
             return new ProcessTree(process, !newSession.isEmpty(), watcher);
@@ -96,11 +97,32 @@ final class ProcessTree {
         }
     }
 
-    /** Returns a script that replaces the shell by the program, which therefore is this JVM's child. */
-    private static String execScript(List<String> command, Map<String, String> environment) {
-        StringBuilder script = new StringBuilder(Shell.restoreEnvironment());
+    /** Returns the command of a shell that replaces itself by the program, which therefore is this JVM's child. */
+    private static List<String> launch(Watcher watcher, List<String> command, Map<String, String> environment) {
+        StringBuilder script = new StringBuilder(watcher.gate()).append(Shell.restoreEnvironment());
         environment.forEach((name, value) -> script.append("export " + name + "=" + Shell.quote(value) + "\n"));
-        return script + command.stream().map(Shell::quote).collect(Collectors.joining(" ", "exec ", ""));
+        try {
+            // Words in the script take up to five times the space, which the system limits.
+            command.forEach(word -> NativeText.requireProcessArgument("An argument", word));
+            return Stream.concat(Shell.command(script + "exec \"$@\"").stream(), command.stream())
+                    .toList();
+        } catch (IllegalArgumentException notPassedExactly) {
+            return Shell.command(
+                    script + command.stream().map(Shell::quote).collect(Collectors.joining(" ", "exec ", "")));
+        }
+    }
+
+    private static List<String> withReservedVariables(List<String> command) {
+        List<String> assignments = Shell.RESERVED_VARIABLES.stream()
+                .filter(name -> System.getenv(name) != null)
+                .map(name -> name + "=" + NativeText.variable(name))
+                .toList();
+        // env(1) would take a program with this character for another assignment.
+        return assignments.isEmpty() || command.get(0).contains("=")
+                ? command
+                : Stream.of(List.of("/usr/bin/env"), assignments, command)
+                        .flatMap(List::stream)
+                        .toList();
     }
 
     private static void requireExecutable(String program) throws IOException, InterruptedException {

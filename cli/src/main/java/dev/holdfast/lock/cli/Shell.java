@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Builds the commands that run a POSIX shell script with exact bytes, which {@link ProcessBuilder} cannot pass. */
@@ -21,6 +23,10 @@ final class Shell {
 
     /** The variables that a shell changes when it starts. */
     private static final List<String> SHELL_VARIABLES = List.of("PWD", "OLDPWD", "IFS", "PS1", "PS2");
+
+    /** The variables that a shell rejects or overwrites, and that a script cannot set. Only env(1) can pass them on. */
+    static final List<String> RESERVED_VARIABLES =
+            List.of("OPTIND", "PPID", "SHELLOPTS", "BASHOPTS", "PS4", "LINENO", "RANDOM");
 
     /** Linux limits each argument to 128 KiB. */
     private static final int MAX_ARGUMENT_LENGTH = 100_000;
@@ -60,17 +66,20 @@ final class Shell {
         return lines.toString();
     }
 
-    /** Returns an ASCII command that runs the script with the bytes of {@link NativeText#encode}. */
+    /**
+     * Returns an ASCII command that runs the script with the bytes of {@link NativeText#encode}. Words that are appended
+     * to the command become the script's arguments.
+     */
     static List<String> command(String script) {
         // dash drops variables with names such as server.port. With -p, bash reads no start-up file and no functions.
         boolean needsBash = !System.getenv().keySet().stream().allMatch(VARIABLE_NAME.asMatchPredicate());
         List<String> command =
                 new ArrayList<>(needsBash && Files.isExecutable(Path.of(BASH)) ? List.of(BASH, "-p") : List.of(SH));
-        command.addAll(List.of("-c", "eval \"$(printf %b \"$@\")\"", "holdfast"));
+        List<String> parts = new ArrayList<>();
         StringBuilder argument = new StringBuilder();
         for (byte b : NativeText.encode(script)) {
             if (argument.length() >= MAX_ARGUMENT_LENGTH) {
-                command.add(argument.toString());
+                parts.add(argument.toString());
                 argument.setLength(0);
             }
             if (b < 0 || b == '\\') {
@@ -79,7 +88,13 @@ final class Shell {
                 argument.append((char) b);
             }
         }
-        command.add(argument.toString());
+        parts.add(argument.toString());
+        String references = IntStream.rangeClosed(1, parts.size())
+                .mapToObj(number -> " \"${" + number + "}\"")
+                .collect(Collectors.joining());
+        command.addAll(
+                List.of("-c", "eval \"shift " + parts.size() + "; $(printf %b" + references + ")\"", "holdfast"));
+        command.addAll(parts);
         return command;
     }
 }

@@ -34,6 +34,15 @@ class NonAsciiIT {
                 .isEqualTo(hex("münchen🔒|köln|café.csv|caf") + "e9" + hex("||it's|\\0303 $HOME %s *|end\n|"));
     }
 
+    @Test
+    void theProgramGetsManyArgumentsAndTheVariablesThatShellsReserve() throws Exception {
+        ChildJvm.Result result = ChildJvm.script(directory, """
+                env -i LC_ALL=C.UTF-8 a.b=c OPTIND= SHELLOPTS=errexit $HOLDFAST run --name x memory: -- printenv OPTIND SHELLOPTS
+                env -i LC_ALL=C.UTF-8 $HOLDFAST run --name x memory: -- sh -c 'echo $#' sh $(seq -f 'длинноеимяфайладлякопии%g' 12000)
+                """);
+        assertThat(result.out()).as(result.err()).isEqualTo("\nerrexit\n12000\n");
+    }
+
     private static String hex(String text) {
         return HexFormat.of().formatHex(text.getBytes(StandardCharsets.UTF_8));
     }
