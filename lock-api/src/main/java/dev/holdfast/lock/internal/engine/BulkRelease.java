@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.spi.TimeSource;
 import java.util.List;
@@ -35,15 +36,17 @@ final class BulkRelease {
     CompletableFuture<Void> start(TimeSource time) {
         if (size == 0) {
             finished.complete(null);
-        }
-        Runnable work = this::work;
-        for (int i = 0; i < Math.min(size, THREADS) && !unsent.isEmpty(); i++) {
-            time.execute(work);
+        } else {
+            time.execute(() -> work(time, Math.min(size, THREADS) - 1));
         }
         return finished;
     }
 
-    private void work() {
+    /** Each thread starts the next, because starting threads can take longer than the caller may wait. */
+    private void work(TimeSource time, int moreThreads) {
+        if (moreThreads > 0 && !unsent.isEmpty()) {
+            Log.runAndLogFailure(() -> time.execute(() -> work(time, moreThreads - 1)));
+        }
         for (HeldLock lock; (lock = unsent.poll()) != null; ) {
             try {
                 if (releaser.free(lock, false) != ReleaseOutcome.UNKNOWN) {
