@@ -13,11 +13,15 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
 import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.StressOptions;
 import org.jetbrains.lincheck.datastructures.Validate;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -27,6 +31,19 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("full")
 class LeaseRacesIT {
+    private static final Logger LOGGER = Logger.getLogger("dev.holdfast.lock");
+
+    /** Lincheck would take the first use of a log handler for a thread that hangs. */
+    @BeforeAll
+    static void silenceTheLog() {
+        LOGGER.setLevel(Level.OFF);
+    }
+
+    @AfterAll
+    static void logAgain() {
+        LOGGER.setLevel(null);
+    }
+
     @Test
     void allAgreeAfterEveryInterleaving() {
         new ModelCheckingOptions()

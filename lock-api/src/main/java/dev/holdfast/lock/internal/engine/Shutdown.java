@@ -126,8 +126,11 @@ final class Shutdown {
                         + " stop it earlier or raise close-timeout";
         ended.addAll(others);
         if (!ended.isEmpty()) {
-            Log.warnDuringShutdown("The client was closed while it held " + BulkRelease.describe(ended) + running
-                    + ". A lock that is not released within the close timeout becomes free when its lease expires");
+            // A broken log handler must not keep the listeners from being called.
+            Log.runAndLogFailure(
+                    () -> Log.warnDuringShutdown(
+                            "The client was closed while it held " + BulkRelease.describe(ended) + running
+                                    + ". A lock that is not released within the close timeout becomes free when its lease expires"));
         }
         return ended;
     }
