@@ -29,6 +29,7 @@ final class TimerThread {
     private long busyAt;
     private long wakeAt;
     private long sequence;
+    private boolean woken;
     private boolean closed;
 
     /** @param backlog runs after each task, and again shortly if it returns true; must not throw */
@@ -46,7 +47,7 @@ final class TimerThread {
                 start();
                 entries.add(entry);
                 if (at - wakeAt < 0) {
-                    wakeUp();
+                    LockSupport.unpark(thread);
                 }
             }
             return entry;
@@ -70,7 +71,11 @@ final class TimerThread {
 
     /** Makes the thread look at the backlog. */
     void wakeUp() {
+        mutex.lock();
+        // The flag covers a thread whose wait for the mutex uses up the permit.
+        woken = true;
         LockSupport.unpark(thread);
+        mutex.unlock();
     }
 
     private void work() {
@@ -81,6 +86,8 @@ final class TimerThread {
             long delay;
             mutex.lock();
             try {
+                retry |= woken;
+                woken = false;
                 first = entries.isEmpty() ? null : entries.first();
                 if (first != null || retry) {
                     busyAt = now;
