@@ -52,6 +52,9 @@ final class CommandQueue {
     /** The unsent groups of commands, oldest first. Guarded by the mutex. */
     private final Set<List<Request>> queued = new LinkedHashSet<>();
 
+    /** The thread that is inside {@link #send}, and so holds the mutex. */
+    private volatile @Nullable Thread sending;
+
     private volatile boolean windowIsFull;
     private volatile boolean closed;
 
@@ -100,6 +103,15 @@ final class CommandQueue {
     }
 
     private void send(Request request) {
+        sending = Thread.currentThread();
+        try {
+            sendOrFail(request);
+        } finally {
+            sending = null;
+        }
+    }
+
+    private void sendOrFail(Request request) {
         inFlight.add(request);
         if (closed) {
             complete(request, null, new ClosedChannelException());
@@ -125,7 +137,8 @@ final class CommandQueue {
             request.response.completeExceptionally(
                     failure instanceof CompletionException ? failure : new CompletionException(failure));
         }
-        if (windowIsFull && !closed) {
+        // The sender looks at the queue itself, and must not wait for a thread while it holds the mutex.
+        if (windowIsFull && !closed && sending != Thread.currentThread()) {
             backgroundSender.request();
         }
     }
