@@ -69,6 +69,13 @@ class RedisFaultIT {
         return e;
     }
 
+    private static Kind failureOfCheck(Hold hold, long millis) {
+        BackendException e = catchThrowableOfType(BackendException.class, () -> hold.check(Wait.inMillis(millis)));
+        assertThat(e).isNotNull();
+        assertThat(e.kind()).isNotEqualTo(Kind.REFUSED);
+        return e.kind();
+    }
+
     /** Asserts that every operation fails with this kind by its deadline. */
     private static void assertAllFailInTime(Kind kind, LockBackend backend, Hold hold) {
         List<ThrowingCallable> all = List.of(
@@ -100,6 +107,8 @@ class RedisFaultIT {
             fails(Kind.UNCLEAR, () -> hold.renew(LEASE, Wait.inMillis(300)));
             assertThat(Wait.since(from))
                     .isBetween(Duration.ofMillis(290), TimeLimits.since(from, Duration.ofMillis(500)));
+            // A background probe may have left further connections open, and each takes one more request.
+            Wait.until("no connection is left", () -> failureOfCheck(hold, 300) == Kind.UNAVAILABLE);
             // New connections get no response to their login, so no request is sent.
             assertAllFailInTime(Kind.UNAVAILABLE, backend, hold);
             link.mend();
@@ -205,9 +214,11 @@ class RedisFaultIT {
         LockBackend backend = open(link.uri() + "?pool-size=" + poolSize);
         Hold held = granted(backend, TestAttempt.of("held"));
         granted(open(server.uri()), TestAttempt.of("busy"));
-        for (int round = 0; round < 10; round++) {
+        for (int late = 0, round = 0; late < 10; round++) {
+            assertThat(round).as("rounds").isLessThan(100);
             link.holdResponses();
-            fails(Kind.UNCLEAR, () -> held.check(Wait.inMillis(60)));
+            // While a background probe uses the open connection, the check is not sent at all.
+            late += failureOfCheck(held, 60) == Kind.UNCLEAR ? 1 : 0;
             link.mend();
             assertThat(backend.acquire(TestAttempt.of("busy"), Wait.inMillis(2000)))
                     .isInstanceOf(AcquireResult.Busy.class);
