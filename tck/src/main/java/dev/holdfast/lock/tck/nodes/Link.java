@@ -177,14 +177,22 @@ public final class Link implements AutoCloseable {
                 return;
             }
             LinkConnection connection = new LinkConnection(state, target, client);
-            state.locked(() -> {
-                if (state.cut || state.closed) {
-                    connection.reset();
-                } else {
-                    state.connections.add(connection);
-                    LinkConnection.startThread("open", connection::open);
-                }
-            });
+            if (admit(connection)) {
+                LinkConnection.startThread("open", connection::open);
+            }
+        }
+    }
+
+    private boolean admit(LinkConnection connection) {
+        state.lock.lock();
+        try {
+            if (state.cut || state.closed) {
+                connection.reset();
+                return false;
+            }
+            return state.connections.add(connection);
+        } finally {
+            state.lock.unlock();
         }
     }
 }

@@ -124,6 +124,7 @@ final class LinkConnection {
 
     /** Returns whether the data can be forwarded immediately; otherwise queues or drops it. */
     private boolean canForwardNow(Flow flow, byte[] buffer, int count, boolean stoppedAtGate) {
+        boolean needsSender;
         state.lock.lock();
         try {
             if (flow == upstream) {
@@ -154,14 +155,15 @@ final class LinkConnection {
             }
             flow.chunks.add(new Chunk(Arrays.copyOf(buffer, count), System.nanoTime() + state.delayNanos));
             flow.changed.signalAll();
-            if (!flow.hasSender) {
-                flow.hasSender = true;
-                startThread("sender", () -> sendQueued(flow));
-            }
-            return false;
+            needsSender = !flow.hasSender;
+            flow.hasSender = true;
         } finally {
             state.lock.unlock();
         }
+        if (needsSender) {
+            startThread("sender", () -> sendQueued(flow));
+        }
+        return false;
     }
 
     private boolean isBlocked(Flow flow) {
@@ -269,6 +271,10 @@ final class LinkConnection {
         }
     }
 
+    /**
+     * Must be called without the lock. A busy JVM starts threads slowly, which would stall all connections of the link,
+     * and their clients would then open even more.
+     */
     static void startThread(String name, Runnable body) {
         Thread thread = new Thread(body, "link-" + name);
         thread.setDaemon(true);
