@@ -111,5 +111,6 @@ final class RedisRecentReleases {
 
     void close() {
         closed = true;
+        mutex.run(recent::clear);
     }
 }
