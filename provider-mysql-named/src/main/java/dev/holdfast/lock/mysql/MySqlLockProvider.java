@@ -75,16 +75,13 @@ public final class MySqlLockProvider implements LockProvider {
 
     @Override
     public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
-        return source == null
-                ? Backends.openWithRetries(options, time, () -> openOnce(options, time))
-                : openOnce(options, time);
-    }
-
-    private LockBackend openOnce(LockOptions options, TimeSource time) throws BackendException {
-        MySqlSettings settings =
-                source == null ? MySqlSettings.read(options) : MySqlSettings.readForDataSource(options);
-        ConnectionSource connections = source == null ? new DriverSource(settings) : new ApplicationSource(source);
-        return MySqlBackend.open(connections, settings, time);
+        if (source != null) {
+            MySqlSettings settings = MySqlSettings.readForDataSource(options);
+            return MySqlBackend.open(new ApplicationSource(source), settings, time);
+        }
+        MySqlSettings settings = MySqlSettings.read(options);
+        return Backends.openWithRetries(
+                options, time, () -> MySqlBackend.open(new DriverSource(settings), settings, time));
     }
 
     @Override

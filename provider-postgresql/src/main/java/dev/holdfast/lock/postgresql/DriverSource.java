@@ -19,6 +19,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.postgresql.Driver;
 import org.postgresql.PGConnection;
@@ -54,9 +55,10 @@ final class DriverSource implements ConnectionSource {
     /**
      * Reads the connection options and finishes the reader.
      *
+     * @return creates a source for each attempt at opening
      * @throws LockConfigurationException listing all problems
      */
-    static DriverSource read(LockOptions options, LockOptions.Reader in, TimeSource time) {
+    static Supplier<DriverSource> read(LockOptions options, LockOptions.Reader in, TimeSource time) {
         List<InetSocketAddress> hosts = options.hosts(DEFAULT_PORT);
         String user = options.user().orElse("");
         String example = " is missing; add one, as in postgresql://user:password@localhost:5432/database";
@@ -83,9 +85,12 @@ final class DriverSource implements ConnectionSource {
         properties.setProperty("targetServerType", hosts.size() > 1 ? "primary" : "any");
         properties.setProperty("channelBinding", in.get(PostgresSettings.CHANNEL_BINDING));
         properties.setProperty("sslmode", sslmode);
-        tls.ifPresent(present -> TlsSocketFactory.register(present, properties));
         String server = hosts.stream().map(LockOptions::show).collect(Collectors.joining(","));
-        return new DriverSource(server, options.path(), properties, CredentialsCache.of(options), time);
+        return () -> {
+            Properties own = (Properties) properties.clone();
+            tls.ifPresent(present -> TlsSocketFactory.register(present, own));
+            return new DriverSource(server, options.path(), own, CredentialsCache.of(options), time);
+        };
     }
 
     private static Properties readDriverParameters(LockOptions.Reader in) {

@@ -10,6 +10,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Backends;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -74,17 +75,13 @@ public final class PostgresLockProvider implements LockProvider {
 
     @Override
     public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
-        return source == null
-                ? Backends.openWithRetries(options, time, () -> openOnce(options, time))
-                : openOnce(options, time);
-    }
-
-    private LockBackend openOnce(LockOptions options, TimeSource time) throws BackendException {
         LockOptions.Reader in = options.reader(options());
         PostgresSettings settings = PostgresSettings.read(in);
-        ConnectionSource connections =
-                source == null ? DriverSource.read(options, in, time) : ApplicationSource.read(source, in, time);
-        return PostgresBackend.open(connections, settings, time);
+        if (source != null) {
+            return PostgresBackend.open(ApplicationSource.read(source, in, time), settings, time);
+        }
+        Supplier<DriverSource> sources = DriverSource.read(options, in, time);
+        return Backends.openWithRetries(options, time, () -> PostgresBackend.open(sources.get(), settings, time));
     }
 
     @Override

@@ -73,25 +73,21 @@ public final class RedlockLockProvider implements LockProvider {
 
     @Override
     public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
-        return clients == null
-                ? Backends.openWithRetries(options, time, () -> openOnce(options, time))
-                : openOnce(options, time);
-    }
-
-    private LockBackend openOnce(LockOptions options, TimeSource time) throws BackendException {
-        List<ConnectionSource> servers = new ArrayList<>();
-        RedlockSettings settings;
-        if (clients == null) {
-            settings = RedlockSettings.read(options);
-            settings.nodes().forEach(node -> servers.add(new OwnConnectionPool(node, time)));
-        } else {
-            settings = RedlockSettings.readForClients(options, clients.size());
+        if (clients != null) {
+            RedlockSettings settings = RedlockSettings.readForClients(options, clients.size());
+            List<ConnectionSource> servers = new ArrayList<>();
             for (RedisClient client : clients) {
                 servers.add(new SharedConnectionPool(
                         client, time, SharedConnectionPool.SERVER + " for node " + (servers.size() + 1)));
             }
+            return RedlockBackend.open(servers, settings, time);
         }
-        return RedlockBackend.open(servers, settings, time);
+        RedlockSettings settings = RedlockSettings.read(options);
+        return Backends.openWithRetries(options, time, () -> {
+            List<ConnectionSource> servers = new ArrayList<>();
+            settings.nodes().forEach(node -> servers.add(new OwnConnectionPool(node, time)));
+            return RedlockBackend.open(servers, settings, time);
+        });
     }
 
     @Override

@@ -51,20 +51,23 @@ public final class Backends {
     /**
      * Runs the opener up to three times, as long as it fails transiently after at least one operation timeout. A JVM
      * with little CPU time can spend that long on loading a client library. Use this method for the provider's own
-     * connections; an application's client or pool has its own limits and retries.
+     * connections; an application's client or pool has its own limits and retries. A lazy client gets one attempt,
+     * because the engine repeats it for as long as a call waits.
      *
-     * @param opener leaves nothing open if it fails
+     * @param opener leaves nothing open if it fails; it must not read the options again, because they can name a pipe
      */
     public static LockBackend openWithRetries(LockOptions options, TimeSource time, Opener<?> opener)
             throws BackendException {
-        Duration timeout = options.reader(List.of()).get(LockOptions.OPERATION_TIMEOUT);
+        LockOptions.Reader in = options.reader(List.of(LockOptions.LAZY_CONNECT));
+        Duration timeout = in.get(LockOptions.OPERATION_TIMEOUT);
+        int attempts = in.get(LockOptions.LAZY_CONNECT) ? 1 : ATTEMPTS;
         for (int attempt = 1; ; attempt++) {
             long timeoutAt = time.nanoTime() + timeout.toNanos();
             try {
                 return open("the servers", () -> {}, opener);
             } catch (BackendException e) {
                 boolean timedOut = e.isTransient() && Deadlines.hasPassed(time, timeoutAt);
-                if (attempt == ATTEMPTS || !timedOut || Thread.currentThread().isInterrupted()) {
+                if (attempt == attempts || !timedOut || Thread.currentThread().isInterrupted()) {
                     throw e;
                 }
             }

@@ -8,6 +8,7 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -39,5 +40,17 @@ class OpenWithRetriesTest {
                     .hasMessage("failure " + expected);
             return Thread.interrupted();
         });
+    }
+
+    @Test
+    void leavesTheRepetitionForALazyClientToTheEngine() throws Exception {
+        VirtualTime time = new VirtualTime();
+        AtomicInteger attempts = new AtomicInteger();
+        LockOptions lazy = LockOptions.parse("memory:?operation-timeout=1s&connect=lazy");
+        time.run(() -> assertThatThrownBy(() -> Backends.openWithRetries(lazy, time, () -> {
+                    time.sleep(Duration.ofSeconds(1));
+                    throw new BackendException(Kind.UNAVAILABLE, "failure " + attempts.incrementAndGet(), null);
+                }))
+                .hasMessage("failure 1"));
     }
 }
