@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Every library in a module's SBOM has a license and appears in DEPENDENCIES.md. */
+/** Every module includes its own licence, and every library in its SBOM has one and appears in DEPENDENCIES.md. */
 class SbomTest {
     private static final Path ROOT = Path.of("..");
 
@@ -31,6 +31,8 @@ class SbomTest {
                 "cli"
             })
     void everyLibraryIsListedWithItsLicence(String module) throws Exception {
+        assertThat(ROOT.resolve(module).resolve("target/classes/META-INF/LICENSE"))
+                .hasSameBinaryContentAs(ROOT.resolve("LICENSE"));
         JsonObject bom = StrictJson.parse(Files.readString(ROOT.resolve(module).resolve("target/bom.json")))
                 .getAsJsonObject();
         assertThat(bom.get("bomFormat").getAsString()).isEqualTo("CycloneDX");
