@@ -68,6 +68,9 @@ final class CircumstanceSaboteurs {
                             }
                         },
                         "renewed its old lease",
-                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"));
+                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone",
+                        "F1_tokensRiseAfterRevocation",
+                        "R9_renewalDoesNotUndoARevocation",
+                        "S3_revokedHoldIsLostInTime"));
     }
 }

@@ -102,22 +102,30 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "one silent request cost",
-                        "N7_silentRequestCostsNoOtherLease"),
+                        "N7_silentRequestCostsNoOtherLease",
+                        "X5_sameClientWorksAfterAnOutage"),
                 Saboteur.of(
                         "blocks new clients while a request is unfinished",
                         () -> new BackendInterceptor() {
-                            private volatile int unaffected = Integer.MAX_VALUE;
+                            /** For each open client with a failed request, how many clients were opened before it failed. */
+                            private final Map<Client, Integer> unaffected = new ConcurrentHashMap<>();
+
+                            @Override
+                            void close(Client client) {
+                                unaffected.remove(client);
+                                super.close(client);
+                            }
 
                             @Override
                             AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
                                     throws BackendException, InterruptedException {
-                                if (clients.indexOf(client) >= unaffected) {
+                                if (unaffected.values().stream().anyMatch(count -> clients.indexOf(client) >= count)) {
                                     return new AcquireResult.Busy(Duration.ofMillis(100));
                                 }
                                 try {
                                     return super.acquire(client, attempt, deadline);
                                 } catch (BackendException e) {
-                                    unaffected = clients.size();
+                                    unaffected.put(client, clients.size());
                                     throw e;
                                 }
                             }
@@ -125,7 +133,16 @@ final class ErrorsSaboteurs {
                         "had requested other locks",
                         "N7_silentClientBlocksNoOtherLock",
                         "N7_silentRequestCostsNoOtherLease",
-                        "X8_temporaryServerStateEndsNoWait"),
+                        "X8_temporaryServerStateEndsNoWait",
+                        "G1_underClientCrash",
+                        "G1_underClientPartition",
+                        "G1_underClientPause",
+                        "G1_underConnectionReset",
+                        "G1_underLateRequest",
+                        "G1_underReplyLost",
+                        "G5_majorityIsLostAndNobodyIsGranted",
+                        "G6_faultsAtRandomBreakNoPromise",
+                        "G7_loadUnderFaultsLeavesNothingBehind"),
                 Saboteur.of(
                         "grants when no server responds",
                         () -> failing((client, attempt, failure, deadline) ->

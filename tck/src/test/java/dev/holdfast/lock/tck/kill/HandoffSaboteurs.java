@@ -47,7 +47,8 @@ final class HandoffSaboteurs {
                                 "L11_nameStaysTakenForItsLeastTime",
                                 "W5_grantedSoonAfterRelease",
                                 "L1_leaseOfNoWholeNumberOfSecondsIsKept",
-                                "P2_distantHolderEndsBeforeANearRivalIsGranted")
+                                "P2_distantHolderEndsBeforeANearRivalIsGranted",
+                                "L1_leaseCountsFromTheGrantWhateverCameBefore")
                         .onUnfairServer(),
                 Saboteur.of(
                                 "hands off with a token that is not reserved",

@@ -34,7 +34,8 @@ final class InterleavingSaboteurs {
                         "G8_acquireRacesWithRevocation",
                         "G8_handoffRacesWithExpiry",
                         "G8_handoffRacesWithRevocation",
-                        "G8_recoveryFromALostResponseRacesWithExpiry"),
+                        "G8_recoveryFromALostResponseRacesWithExpiry",
+                        "N7_silentClientBlocksNoOtherLock"),
                 Saboteur.of(
                         "checks the owner and undoes an acquire in two steps",
                         () -> new BackendInterceptor() {

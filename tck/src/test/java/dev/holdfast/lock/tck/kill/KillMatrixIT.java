@@ -245,6 +245,11 @@ class KillMatrixIT {
         if (unsafe.isEmpty() ? !violated.isEmpty() : CHECK_FILTER.isEmpty() && !violated.containsAll(unsafe)) {
             problems.add("%s: UnsafeDefects expects evidence against %s, but there is evidence against %s"
                     .formatted(name, unsafe, violated));
+            failures.forEach((failed, message) -> {
+                if (!CheckRunner.violated(message).isEmpty()) {
+                    details.add(name + ": " + failed + "\n      " + message);
+                }
+            });
         }
         if (isSelected(check)) {
             String actual = failures.getOrDefault(check, "");

@@ -48,7 +48,9 @@ final class LeaseSaboteurs {
                         "N4_refusedRenewalProlongsNobody",
                         "S4_cutOffHolderKnowsBeforeAnotherIsGranted",
                         "W5_grantedSoonAfterTheLeaseEnds",
-                        "L11_minimumHoldIsKeptAfterEarlierLocks"),
+                        "L11_minimumHoldIsKeptAfterEarlierLocks",
+                        "L1_leaseCountsFromTheGrantWhateverCameBefore",
+                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"),
                 Saboteur.of(
                         "expires a lease after half its duration",
                         () -> leased(lease -> lease.dividedBy(2)),
@@ -213,7 +215,11 @@ final class LeaseSaboteurs {
                         "R9_revocationFreesOnlyTheListedLocks",
                         "R9_revokingAReleasedLeaseSparesTheNextHolder",
                         "P2_checkAndRenewalAreTimestampedBeforeTheirRequest",
-                        "W12_distantWaiterIsNotStarvedByANearClient"),
+                        "W12_distantWaiterIsNotStarvedByANearClient",
+                        "L9_lateReleaseOfAnExpiredHoldChecksTheOwner",
+                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone",
+                        "N5_noRenewalAfterRelease",
+                        "N5_releaseDuringARenewalIsTheEndOfIt"),
                 Saboteur.of(
                         "does not round up short leases",
                         () -> new BackendInterceptor() {

@@ -27,7 +27,8 @@ final class LossSaboteurs {
                         "R9_revocationTakesTheNameFromThatHolderOnly",
                         "F1_tokensRiseAfterRevocation",
                         "N4_firstRefusalEndsRenewal",
-                        "R9_renewalDoesNotUndoARevocation"),
+                        "R9_renewalDoesNotUndoARevocation",
+                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"),
                 Saboteur.of(
                         "does not check fixed leases",
                         () -> new BackendInterceptor() {

@@ -129,7 +129,8 @@ final class Mutants {
                         "O8_everyAcquisitionHasItsOwnId",
                         "M3_differentNamesAreDifferentLocks",
                         "O5_nothingNestsInALeaseThatIsNotHeld",
-                        "R9_revokingAReleasedLeaseSparesTheNextHolder"),
+                        "R9_revokingAReleasedLeaseSparesTheNextHolder",
+                        "E1_contendersWhoAskAtOnceAreGrantedOneByOne"),
                 Mutant.of(
                         "makes no allowance for clock drift",
                         "internal/engine/LeaseValidity.java",
@@ -166,7 +167,8 @@ final class Mutants {
                         "S1_eachListenerIsToldOnceAndMayBlock",
                         "S5_lossIsToldWhenThePromiseEnds",
                         "S6_slowAndFailingListenersDelayNothing",
-                        "S7_lateListenerIsToldToo"),
+                        "S7_lateListenerIsToldToo",
+                        "L1_leasesOfEveryMagnitudeAreKept"),
                 Mutant.of(
                         "does not release an expired lock",
                         "internal/engine/Releaser.java",
@@ -364,7 +366,8 @@ final class Mutants {
                         "time.nanoTime() + attempt.caller().request().minimumHoldNanos() / 2;",
                         "the next was granted",
                         "L11_nameStaysTakenForItsLeastTime",
-                        "L11_minimumHoldIsKeptAfterEarlierLocks"),
+                        "L11_minimumHoldIsKeptAfterEarlierLocks",
+                        "L12_closingDoesNotShortenTheLeastTime"),
                 Mutant.of(
                         "never completes a deferred release",
                         "internal/engine/DeferredReleases.java",

@@ -45,7 +45,8 @@ final class NemesisSaboteurs {
                         "G1_underPowerLoss",
                         "G1_underServerRestart",
                         "M1_anyStringUpTo1024BytesIsAName",
-                        "M3_differentNamesAreDifferentLocks"));
+                        "M3_differentNamesAreDifferentLocks",
+                        "M4_namespacesAreApart"));
     }
 
     private static final class KeepsBuffersOfFailedRequests extends BackendInterceptor {

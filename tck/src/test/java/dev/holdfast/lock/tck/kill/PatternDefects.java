@@ -119,7 +119,9 @@ final class PatternDefects {
                         "sends requests on the thread of an asynchronous caller",
                         "LockClient.java",
                         "return async.acquire(request.spec());",
-                        "try { return CompletableFuture.completedFuture(acquire(request)); }"
+                        // An unlimited wait would block other checks until their timeouts.
+                        "if (request.spec().waitNanos() > 60_000_000_000L) { return async.acquire(request.spec()); }"
+                                + " try { return CompletableFuture.completedFuture(acquire(request)); }"
                                 + " catch (Exception e) { return CompletableFuture.failedFuture(e); }",
                         "returning from acquireAsync took",
                         "A1_callsReturnAtOnceWhileServersAreSilent"),

@@ -88,7 +88,8 @@ final class ReleaseSaboteurs {
                         "instead of renewing it",
                         "R9_renewalDoesNotUndoARevocation",
                         "F1_tokensRiseAfterRevocation",
-                        "S3_revokedHoldIsLostInTime"),
+                        "S3_revokedHoldIsLostInTime",
+                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"),
                 Saboteur.of(
                         "revokes every lock of the holder's client",
                         () -> new BackendInterceptor() {

@@ -256,7 +256,8 @@ final class SharedDefects {
                             }
                         },
                         "a reader lost its renewed lease",
-                        "H2_everyReaderIsRenewed"),
+                        "H2_everyReaderIsRenewed",
+                        "H2_readersKeepTheirOwnLeaseLengths"),
                 Saboteur.of(
                         "has a separate token series for readers",
                         () -> new BackendInterceptor() {

@@ -65,10 +65,14 @@ final class UnsafeDefects {
             "loses readers in an election",
             "loses readers when a node is lost",
             "loses readers when the leader is frozen",
+            "renews only the latest reader",
+            "reuses one owner ID",
             "revokes without checking the owner");
 
     private static final Set<String> TOKENS_OUT_OF_ORDER = Set.of(
             "retakes a free lock in a renewal, with the old token",
+            "restores a revoked lock when it renews",
+            "does not detect a revocation",
             "hands off with a token that is not reserved",
             "counts tokens in each client",
             "resets tokens after an election",
