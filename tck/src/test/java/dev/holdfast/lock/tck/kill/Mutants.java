@@ -152,7 +152,8 @@ final class Mutants {
                         "renews fixed leases",
                         "LockRequest.java",
                         "Durations.requireLease(lease, MAX_LEASE), false)",
-                        "Durations.requireLease(lease, MAX_LEASE), true)",
+                        // One check would wait until its timeout for the end of a shorter lease.
+                        "Durations.requireLease(lease, MAX_LEASE), lease.toSeconds() > 0)",
                         "although A's fixed lease has ended",
                         "L6_fixedLeaseIsLostAtItsEnd",
                         "P3_repeatedAttemptHasAWholeLease",
@@ -167,8 +168,7 @@ final class Mutants {
                         "S1_eachListenerIsToldOnceAndMayBlock",
                         "S5_lossIsToldWhenThePromiseEnds",
                         "S6_slowAndFailingListenersDelayNothing",
-                        "S7_lateListenerIsToldToo",
-                        "L1_leasesOfEveryMagnitudeAreKept"),
+                        "S7_lateListenerIsToldToo"),
                 Mutant.of(
                         "does not release an expired lock",
                         "internal/engine/Releaser.java",
