@@ -1,12 +1,10 @@
 package dev.holdfast.lock.spi;
 
+import dev.holdfast.lock.internal.OptionFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyStore;
@@ -42,8 +40,8 @@ final class PemFiles {
     }
 
     static Pem read(String file) throws IOException {
-        try (InputStream in = Files.newInputStream(path(file))) {
-            byte[] content = in.readNBytes(MAX_FILE_BYTES + 1);
+        try {
+            byte[] content = OptionFiles.read(file, MAX_FILE_BYTES + 1);
             if (content.length > MAX_FILE_BYTES) {
                 throw new IOException("it is larger than " + MAX_FILE_BYTES + " bytes");
             }
@@ -51,11 +49,6 @@ final class PemFiles {
         } catch (IOException | InvalidPathException e) {
             throw new IOException("cannot read " + file, e);
         }
-    }
-
-    /** The last option of a pasted URI may end in whitespace. */
-    static Path path(String file) {
-        return Path.of(Files.exists(Path.of(file)) ? file : file.strip());
     }
 
     static KeyStore emptyStore() throws GeneralSecurityException, IOException {

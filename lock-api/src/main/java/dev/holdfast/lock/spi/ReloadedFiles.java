@@ -1,9 +1,9 @@
 package dev.holdfast.lock.spi;
 
 import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.spi.PemFiles.Pem;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +33,7 @@ final class ReloadedFiles<T> {
         this.parser = parser;
         List<Pem> contents = read(files);
         parsed = new Parsed<>(contents, parser.parse(contents));
-        reloads = files.stream().map(PemFiles::path).allMatch(Files::isRegularFile);
+        reloads = files.stream().noneMatch(OptionFiles::isPipe);
     }
 
     private static List<Pem> read(List<String> files) throws IOException {

@@ -4,6 +4,7 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.internal.config.Requirements;
 import dev.holdfast.lock.spi.BackendException;
@@ -27,7 +28,8 @@ record BackendOpener(
         EngineConfig config,
         List<Require> requires,
         List<Require> advisory,
-        @Nullable CredentialsRefresher credentials) {
+        @Nullable CredentialsRefresher credentials,
+        OptionFiles files) {
     /** The servers do not meet the requirements. A lazy client reports this as a refusal. */
     static final class Shortfall extends RuntimeException {
         private static final long serialVersionUID = 1L;
@@ -40,8 +42,8 @@ record BackendOpener(
     /** Opens the backend. A failure leaves nothing open. */
     OpenBackend open(BiFunction<LockBackend, Observed, OpenBackend> wiring) throws BackendException {
         LockOptions options = optionsWithAllRequirements();
-        LockBackend backend =
-                provider.open(credentials == null ? options : credentials.applyTo(options), config.time());
+        LockOptions withLogin = credentials == null ? options : credentials.applyTo(options);
+        LockBackend backend = files.during(() -> provider.open(withLogin, config.time()));
         try {
             // A provider normally reports problems with the common options together with its own. This is the fallback.
             config.options().reader(provider.options()).finish();

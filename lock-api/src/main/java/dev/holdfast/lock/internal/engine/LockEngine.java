@@ -14,6 +14,7 @@ import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Waiting;
+import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.internal.config.Requirements;
 import dev.holdfast.lock.internal.config.SpiLevel;
@@ -98,7 +99,8 @@ public final class LockEngine {
                     reader.get(LockOptions.CLOSE_TIMEOUT).toNanos(),
                     reader.get(LockOptions.LABEL));
             credentials = CredentialsRefresher.create(provider, options, time);
-            BackendOpener opener = new BackendOpener(provider, config, allRequires, advisory, credentials);
+            BackendOpener opener =
+                    new BackendOpener(provider, config, allRequires, advisory, credentials, new OptionFiles());
             LockEngine engine = new LockEngine(opener, leaseFactory, handleOf);
             if (reader.get(LockOptions.LAZY_CONNECT)) {
                 reader.finish();

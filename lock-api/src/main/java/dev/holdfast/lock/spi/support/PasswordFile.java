@@ -2,18 +2,17 @@ package dev.holdfast.lock.spi.support;
 
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.lock.internal.OptionFiles;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a file that contains a password, for the option {@code password-file} and for a provider's further logins.
@@ -24,6 +23,8 @@ public final class PasswordFile implements Supplier<Credentials> {
 
     private final String option;
     private final String path;
+    /** The content of a pipe, which would block a second read. */
+    private volatile byte @Nullable [] piped;
 
     /** Creates a reader whose messages name this option. */
     public PasswordFile(String option, String path) {
@@ -32,7 +33,7 @@ public final class PasswordFile implements Supplier<Credentials> {
     }
 
     /**
-     * Returns the password, without a user. Blocks on file I/O.
+     * Returns the password, without a user. Blocks on file I/O. A pipe is read only once.
      *
      * @throws LockConfigurationException if the file is missing, empty or unreadable
      */
@@ -47,9 +48,12 @@ public final class PasswordFile implements Supplier<Credentials> {
     }
 
     private String read() {
-        // The last option of a pasted URI may end in whitespace.
-        try (InputStream in = Files.newInputStream(Path.of(Files.exists(Path.of(path)) ? path : path.strip()))) {
-            byte[] content = in.readNBytes(MAX_BYTES + 1);
+        try {
+            byte[] content = piped;
+            if (content == null) {
+                content = OptionFiles.read(path, MAX_BYTES + 1);
+                piped = OptionFiles.isPipe(path) ? content : null;
+            }
             if (content.length > MAX_BYTES) {
                 throw unusable("is larger than " + MAX_BYTES + " bytes; it must contain only the password");
             }
