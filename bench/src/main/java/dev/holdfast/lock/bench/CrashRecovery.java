@@ -25,10 +25,6 @@ public final class CrashRecovery {
 
     private record Waiter(Peer peer, AtomicLong grantedAt) {}
 
-    static List<Peer> peers(Suite suite) {
-        return List.of(suite.holdfast(), suite.baseline());
-    }
-
     static void measure(List<Deployment> deployments, Results results) throws Exception {
         Process holder = ChildJvm.start(
                 CrashRecovery.class, deployments.stream().map(Deployment::uri).toList(), "-XX:TieredStopAtLevel=1");
@@ -40,7 +36,7 @@ public final class CrashRecovery {
             List<Waiter> waiters = new ArrayList<>();
             List<CompletableFuture<Void>> threads = new ArrayList<>();
             for (Deployment deployment : deployments) {
-                for (Peer peer : peers(deployment.suite())) {
+                for (Peer peer : deployment.suite().killedHolders()) {
                     Peer.Client client = deployment.openClient(peer);
                     clients.add(client);
                     for (int i = 0; i < LOCKS; i++) {
@@ -82,7 +78,7 @@ public final class CrashRecovery {
         List<Peer.Client> clients = new ArrayList<>();
         for (String uri : ChildJvm.arguments()) {
             LockOptions servers = LockOptions.parse(uri);
-            for (Peer peer : peers(Suite.named(servers.scheme()).orElseThrow())) {
+            for (Peer peer : Suite.named(servers.scheme()).orElseThrow().killedHolders()) {
                 clients.add(peer.opener().open(servers));
             }
         }

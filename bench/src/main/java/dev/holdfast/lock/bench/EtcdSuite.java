@@ -19,7 +19,6 @@ import java.util.concurrent.TimeUnit;
 
 /** Compares Holdfast with jetcd's lock client on one etcd member. */
 final class EtcdSuite implements Suite {
-    private static final String DATA = "/etcd-data";
 
     private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of());
 
@@ -90,16 +89,15 @@ final class EtcdSuite implements Suite {
     @Override
     public List<Node> nodes() {
         return List.of(Node.of(
-                        "etcd",
-                        "quay.io/coreos/etcd:v3.5.16",
-                        2379,
-                        Ready.answering("GET /health HTTP/1.0\r\n\r\n", "HTTP/1.0 200"),
-                        container -> container.withCommand(
-                                "/usr/local/bin/etcd",
-                                "--data-dir=" + DATA,
-                                "--listen-client-urls=http://0.0.0.0:2379",
-                                "--advertise-client-urls=http://127.0.0.1:2379"))
-                .withDisk(DATA));
+                "etcd",
+                "quay.io/coreos/etcd:v3.5.16",
+                2379,
+                Ready.answering("GET /health HTTP/1.0\r\n\r\n", "HTTP/1.0 200"),
+                container -> container.withCommand(
+                        "/usr/local/bin/etcd",
+                        "--data-dir=/etcd-data",
+                        "--listen-client-urls=http://0.0.0.0:2379",
+                        "--advertise-client-urls=http://127.0.0.1:2379")));
     }
 
     @Override

@@ -71,11 +71,10 @@ final class MySqlSuite implements Suite {
     @Override
     public List<Node> nodes() {
         return List.of(Node.of("mysql", "mysql:8.4", 3306, MySqlSuite::greets, container -> {
-                    container.withEnv("MYSQL_ROOT_PASSWORD", "bench");
-                    container.withEnv("MYSQL_DATABASE", "bench");
-                    container.withCommand("--skip-log-bin", "--mysqlx=OFF", "--max-connections=1000");
-                })
-                .withDisk("/var/lib/mysql"));
+            container.withEnv("MYSQL_ROOT_PASSWORD", "bench");
+            container.withEnv("MYSQL_DATABASE", "bench");
+            container.withCommand("--skip-log-bin", "--mysqlx=OFF", "--max-connections=1000");
+        }));
     }
 
     /** Returns whether the server sends its handshake; a server that is still starting sends an error. */

@@ -68,6 +68,11 @@ final class PostgresSuite implements Suite {
     }
 
     @Override
+    public List<Peer> killedHolders() {
+        return List.of(HOLDFAST, SHEDLOCK, ADVISORY);
+    }
+
+    @Override
     public List<Peer> readWriteLocks() {
         return List.of(HOLDFAST);
     }
@@ -75,14 +80,11 @@ final class PostgresSuite implements Suite {
     @Override
     public List<Node> nodes() {
         return List.of(Node.of(
-                        "postgres",
-                        "postgres:17",
-                        5432,
-                        this::responds,
-                        container -> container
-                                .withEnv("POSTGRES_PASSWORD", "bench")
-                                .withCommand("-c", "max_connections=500"))
-                .withDisk("/var/lib/postgresql/data"));
+                "postgres",
+                "postgres:17",
+                5432,
+                this::responds,
+                container -> container.withEnv("POSTGRES_PASSWORD", "bench").withCommand("-c", "max_connections=500")));
     }
 
     private boolean responds(InetSocketAddress address) {

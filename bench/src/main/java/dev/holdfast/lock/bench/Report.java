@@ -142,7 +142,7 @@ final class Report {
                 backends(suite -> suite.peers(ColdStart.WORKLOAD)),
                 ColdStart.WORKLOAD,
                 List.of(Metric.FIRST_GRANT, Metric.COLD_THROUGHPUT));
-        Map<Peer, String> backends = backends(CrashRecovery::peers);
+        Map<Peer, String> backends = backends(Suite::killedHolders);
         EngineOverhead.PEERS.forEach(peer -> backends.put(peer, EngineOverhead.NAME));
         FailoverRecovery.SETUPS.forEach(setup -> setup.peers().forEach(peer -> backends.put(peer, setup.name())));
         table(

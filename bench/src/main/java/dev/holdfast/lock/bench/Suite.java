@@ -11,7 +11,7 @@ interface Suite {
     /** Returns the URI scheme, which also selects the suite on the command line. */
     String name();
 
-    /** Returns containers for the servers, not yet started. */
+    /** Returns containers for the servers, not yet started. They must not use the TCK's disk, which is in memory. */
     List<Node> nodes();
 
     /** Returns the URI of those containers. */
@@ -25,8 +25,13 @@ interface Suite {
     /** Returns Holdfast with default settings. */
     Peer holdfast();
 
-    /** Returns the library that is also measured with a killed holder. */
+    /** Returns the library that is measured on every workload of single locks. */
     Peer baseline();
+
+    /** Returns the libraries that are measured with a killed holder. Their locks must not exclude each other. */
+    default List<Peer> killedHolders() {
+        return List.of(holdfast(), baseline());
+    }
 
     /** Returns further libraries or configurations to measure on a workload. */
     default List<Peer> others(Workload workload) {

@@ -86,10 +86,9 @@ final class ZooKeeperSuite implements Suite {
     public List<Node> nodes() {
         return List.of(
                 Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper version"), container -> {
-                            container.withEnv("ZOO_MAX_CLIENT_CNXNS", "0");
-                            container.withEnv("ZOO_4LW_COMMANDS_WHITELIST", "srvr,mntr");
-                        })
-                        .withDisk("/data"));
+                    container.withEnv("ZOO_MAX_CLIENT_CNXNS", "0");
+                    container.withEnv("ZOO_4LW_COMMANDS_WHITELIST", "srvr,mntr");
+                }));
     }
 
     @Override
