@@ -188,18 +188,20 @@ class PostgresLockTableIT extends SchemaPerTest {
     @Test
     void readOnlyStateIsATransientRefusal() throws Exception {
         server.run("CREATE DATABASE frozen");
-        LockOptions options = server.options().path("frozen").build();
-        new PostgresLockProvider().open(options, Wait.TIME).close();
+        LockOptions.Builder options = server.options().path("frozen");
+        TestServer.open(options).close();
         server.run("ALTER DATABASE frozen SET default_transaction_read_only = on");
-        LockBackend backend = new PostgresLockProvider().open(options, Wait.TIME);
-        closeLater(backend::close);
+        LockBackend backend = backend(options);
+        LockClient client = client(options);
         assertThatThrownBy(() -> grant(backend, TestAttempt.of("x")))
                 .hasMessageContaining("read-only")
                 .isInstanceOfSatisfying(
                         BackendException.class,
                         e -> assertThat(e.kind() == Kind.REFUSED && e.isTransient())
                                 .isTrue());
+        // Connections that are already open stay read-only. The client must replace them within its wait.
         server.run("ALTER DATABASE frozen RESET default_transaction_read_only");
-        assertThat(grant(backend, TestAttempt.of("x")).token()).hasValue(1);
+        assertThat(client.acquire(LOCK.waitUpTo(Duration.ofSeconds(10))).token())
+                .isEqualTo(1);
     }
 }
