@@ -77,6 +77,38 @@ class RepeatedOpeningTest {
         assertThat(file.get().password()).isEqualTo("secret");
     }
 
+    @Test
+    void twoOptionsCanNameTheSamePipe() throws Exception {
+        String pipe = pipe(Files.writeString(dir.resolve("password"), "secret"));
+        String uri = uri("redis-sentinel://%s") + "&master=m&password-file=" + pipe + "&sentinel-password-file=" + pipe;
+
+        assertThatThrownBy(() -> LockProviders.open(uri).close()).isInstanceOf(LockUnavailableException.class);
+    }
+
+    @Test
+    void aPipeThatItsWriterDeletesKeepsItsContent() throws Exception {
+        String pipe = emptyPipe();
+        resources.add(new ProcessBuilder("sh", "-c", "{ echo secret; rm \"$0\"; } >\"$0\"", pipe).start()::destroy);
+        PasswordFile file = new PasswordFile("password-file", pipe);
+
+        assertThat(file.get().password()).isEqualTo("secret");
+        assertThat(file.get().password()).isEqualTo("secret");
+    }
+
+    @Test
+    void aPipeThatWasEmptyOrHasBecomeAFileIsReadAgain() throws Exception {
+        String pipe = pipe(Files.writeString(dir.resolve("nothing"), ""));
+        PasswordFile file = new PasswordFile("password-file", pipe);
+        assertThatThrownBy(file::get).hasMessageContaining("is empty");
+
+        feed(pipe, Files.writeString(dir.resolve("password"), "first"));
+        assertThat(file.get().password()).isEqualTo("first");
+
+        Files.delete(Path.of(pipe));
+        Files.writeString(Path.of(pipe), "second");
+        assertThat(file.get().password()).isEqualTo("second");
+    }
+
     /** A call has a cause only if an attempt ended during it, so an attempt that blocks makes the test time out. */
     private static void awaitSeveralFailedAttempts(String uri) {
         LockRequest request = LockRequest.of("lock").waitUpTo(Duration.ofMillis(300));
@@ -104,9 +136,18 @@ class RepeatedOpeningTest {
 
     /** Returns a named pipe that delivers the file's content once. */
     private String pipe(Path content) throws Exception {
+        String pipe = emptyPipe();
+        feed(pipe, content);
+        return pipe;
+    }
+
+    private String emptyPipe() throws Exception {
         String pipe = dir.resolve("pipe").toString();
         assertThat(new ProcessBuilder("mkfifo", pipe).start().waitFor()).isZero();
-        resources.add(new ProcessBuilder("cp", content.toString(), pipe).start()::destroy);
         return pipe;
+    }
+
+    private void feed(String pipe, Path content) throws Exception {
+        resources.add(new ProcessBuilder("cp", content.toString(), pipe).start()::destroy);
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.lock.spi;
 
-import dev.holdfast.lock.internal.OptionFiles;
+import dev.holdfast.lock.internal.OptionFile;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -39,13 +39,13 @@ final class PemFiles {
         }
     }
 
-    static Pem read(String file) throws IOException {
+    static Pem read(OptionFile file) throws IOException {
         try {
-            byte[] content = OptionFiles.read(file, MAX_FILE_BYTES + 1);
+            byte[] content = file.read(MAX_FILE_BYTES + 1);
             if (content.length > MAX_FILE_BYTES) {
                 throw new IOException("it is larger than " + MAX_FILE_BYTES + " bytes");
             }
-            return new Pem(file, new String(content, StandardCharsets.ISO_8859_1));
+            return new Pem(file.toString(), new String(content, StandardCharsets.ISO_8859_1));
         } catch (IOException | InvalidPathException e) {
             throw new IOException("cannot read " + file, e);
         }
@@ -96,9 +96,11 @@ final class PemFiles {
     }
 
     private static Certificate[] certificates(Pem pem) throws IOException {
+        // The file may contain the key too, which the factory would reject.
+        String content = PKCS8.matcher(pem.content()).replaceAll("");
         try {
             Certificate[] all = CertificateFactory.getInstance("X.509")
-                    .generateCertificates(new ByteArrayInputStream(pem.content().getBytes(StandardCharsets.ISO_8859_1)))
+                    .generateCertificates(new ByteArrayInputStream(content.getBytes(StandardCharsets.ISO_8859_1)))
                     .toArray(Certificate[]::new);
             if (all.length > 0) {
                 return all;

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.spi;
 
 import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.OptionFile;
 import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.spi.PemFiles.Pem;
 import java.io.IOException;
@@ -20,25 +21,21 @@ final class ReloadedFiles<T> {
 
     private record Parsed<T>(List<Pem> contents, T value) {}
 
-    private final List<String> files;
-    /** False if one of the files is a pipe, which would block a second read. */
-    private final boolean reloads;
-
+    private final List<OptionFile> files;
     private final Parser<T> parser;
     private final AtomicBoolean warned = new AtomicBoolean();
     private volatile Parsed<T> parsed;
 
-    ReloadedFiles(List<String> files, Parser<T> parser) throws IOException, GeneralSecurityException {
-        this.files = files;
+    ReloadedFiles(List<String> names, Parser<T> parser) throws IOException, GeneralSecurityException {
+        this.files = names.stream().map(OptionFiles::named).toList();
         this.parser = parser;
         List<Pem> contents = read(files);
         parsed = new Parsed<>(contents, parser.parse(contents));
-        reloads = files.stream().noneMatch(OptionFiles::isPipe);
     }
 
-    private static List<Pem> read(List<String> files) throws IOException {
+    private static List<Pem> read(List<OptionFile> files) throws IOException {
         List<Pem> contents = new ArrayList<>();
-        for (String file : files) {
+        for (OptionFile file : files) {
             contents.add(PemFiles.read(file));
         }
         return contents;
@@ -48,7 +45,7 @@ final class ReloadedFiles<T> {
     T reload() {
         Parsed<T> latest = parsed;
         try {
-            List<Pem> contents = reloads ? read(files) : latest.contents();
+            List<Pem> contents = read(files);
             if (!contents.equals(latest.contents())) {
                 latest = new Parsed<>(contents, parser.parse(contents));
                 parsed = latest;

@@ -50,7 +50,9 @@ record BackendOpener(
             Observed observed = backend.observed();
             requireMet(observed);
             warnIfAdvisoryUnmet(observed);
-            return wiring.apply(backend, observed);
+            OpenBackend opened = wiring.apply(backend, observed);
+            files.forget();
+            return opened;
         } catch (RuntimeException | Error e) {
             EngineErrors.logIfThrown("Closing the backend", backend::close);
             throw e;

@@ -98,9 +98,11 @@ public final class LockEngine {
                     reader.get(LockOptions.OPERATION_TIMEOUT).toNanos(),
                     reader.get(LockOptions.CLOSE_TIMEOUT).toNanos(),
                     reader.get(LockOptions.LABEL));
-            credentials = CredentialsRefresher.create(provider, options, time);
-            BackendOpener opener =
-                    new BackendOpener(provider, config, allRequires, advisory, credentials, new OptionFiles());
+            OptionFiles files = new OptionFiles();
+            credentials = files.during(
+                            () -> Optional.ofNullable(CredentialsRefresher.create(provider, config.options(), time)))
+                    .orElse(null);
+            BackendOpener opener = new BackendOpener(provider, config, allRequires, advisory, credentials, files);
             LockEngine engine = new LockEngine(opener, leaseFactory, handleOf);
             if (reader.get(LockOptions.LAZY_CONNECT)) {
                 reader.finish();

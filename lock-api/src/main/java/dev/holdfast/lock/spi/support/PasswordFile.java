@@ -2,6 +2,7 @@ package dev.holdfast.lock.spi.support;
 
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.lock.internal.OptionFile;
 import dev.holdfast.lock.internal.OptionFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,7 +13,6 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a file that contains a password, for the option {@code password-file} and for a provider's further logins.
@@ -22,14 +22,12 @@ public final class PasswordFile implements Supplier<Credentials> {
     private static final int MAX_BYTES = 65_536;
 
     private final String option;
-    private final String path;
-    /** The content of a pipe, which would block a second read. */
-    private volatile byte @Nullable [] piped;
+    private final OptionFile file;
 
     /** Creates a reader whose messages name this option. */
     public PasswordFile(String option, String path) {
         this.option = option;
-        this.path = path;
+        this.file = OptionFiles.named(path);
     }
 
     /**
@@ -49,11 +47,7 @@ public final class PasswordFile implements Supplier<Credentials> {
 
     private String read() {
         try {
-            byte[] content = piped;
-            if (content == null) {
-                content = OptionFiles.read(path, MAX_BYTES + 1);
-                piped = OptionFiles.isPipe(path) ? content : null;
-            }
+            byte[] content = file.read(MAX_BYTES + 1);
             if (content.length > MAX_BYTES) {
                 throw unusable("is larger than " + MAX_BYTES + " bytes; it must contain only the password");
             }

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.tck.nodes;
 
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -91,6 +92,37 @@ class TlsReloadTest {
 
         Files.copy(second.key(), files.key(), REPLACE_EXISTING);
         assertThat(clientSeenBy(server, client)).isEqualTo("CN=second");
+    }
+
+    @Test
+    void oneFileCanContainTheCertificateAndTheKey() throws Exception {
+        CertificateAuthority authority = CertificateAuthority.create(dir, "authority");
+        Identity identity = authority.issue("both", "localhost");
+        Tls server = tls(authority.certificate(), identity);
+        String certificate = Files.readString(identity.certificate());
+        String key = Files.readString(identity.key());
+        for (String content : List.of(certificate + key, key + certificate)) {
+            Path both = Files.writeString(dir.resolve("combined.pem"), content);
+            assertThat(clientSeenBy(server, tls(authority.certificate(), new Identity(both, both))))
+                    .isEqualTo("CN=both");
+        }
+    }
+
+    @Test
+    @EnabledOnOs({OS.LINUX, OS.MAC})
+    void aPipedKeyDoesNotStopTheReloadingOfItsCertificate() throws Exception {
+        CertificateAuthority authority = CertificateAuthority.create(dir, "authority");
+        Identity identity = authority.issue("client", "localhost");
+        Path pipe = dir.resolve("key-pipe");
+        assertThat(new ProcessBuilder("mkfifo", pipe.toString()).start().waitFor())
+                .isZero();
+        new ProcessBuilder("cp", identity.key().toString(), pipe.toString()).start();
+        Tls client = tls(authority.certificate(), new Identity(identity.certificate(), pipe));
+        X509KeyManager keys = (X509KeyManager) client.identity().getKeyManagers()[0];
+
+        Files.writeString(identity.certificate(), Files.readString(authority.certificate()), APPEND);
+        assertThat(keys.getCertificateChain(keys.chooseClientAlias(new String[] {"EC"}, null, null)))
+                .hasSize(2);
     }
 
     @Test
