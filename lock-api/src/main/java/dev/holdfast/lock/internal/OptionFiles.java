@@ -36,7 +36,7 @@ public final class OptionFiles {
         return client == null ? new OptionFile(name) : client.files.computeIfAbsent(name, OptionFile::new);
     }
 
-    /** Leaves the files to the open backend, so that a closed client keeps no key. */
+    /** Drops the files, which may contain keys. A backend keeps those that it uses. */
     public void forget() {
         files.clear();
     }

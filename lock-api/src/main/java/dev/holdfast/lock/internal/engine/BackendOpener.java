@@ -59,6 +59,14 @@ record BackendOpener(
         }
     }
 
+    /** Stops refreshing the credentials, and drops what was kept for a further attempt. */
+    void close() {
+        if (credentials != null) {
+            credentials.close();
+        }
+        files.forget();
+    }
+
     /** Throws {@link Shortfall} unless these guarantees meet the requirements. */
     void requireMet(Observed observed) {
         List<String> shortfall = config.requirements().explainShortfall(observed);

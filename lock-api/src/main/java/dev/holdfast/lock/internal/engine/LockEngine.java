@@ -54,10 +54,7 @@ public final class LockEngine {
         table = client.table();
         listeners = client.listeners();
         connector = new Connector(config, () -> opener.open((backend, atOpen) -> wire(backend, atOpen, leaseFactory)));
-        CredentialsRefresher credentials = opener.credentials();
-        if (credentials != null) {
-            var unused = connector.whenClosed().thenRun(credentials::close);
-        }
+        var unused = connector.whenClosed().thenRun(opener::close);
         admin = new LockAdmin(config, opener.provider().scheme(), connector, table);
     }
 
