@@ -96,12 +96,17 @@ class RepeatedOpeningTest {
     }
 
     @Test
-    void aPipeThatWasEmptyOrHasBecomeAFileIsReadAgain() throws Exception {
-        String pipe = pipe(Files.writeString(dir.resolve("nothing"), ""));
-        PasswordFile file = new PasswordFile("password-file", pipe);
-        assertThatThrownBy(file::get).hasMessageContaining("is empty");
+    void anEmptyPipeFailsAtEveryReadAndDoesNotBlock() throws Exception {
+        PasswordFile file = new PasswordFile("password-file", pipe(Files.writeString(dir.resolve("nothing"), "")));
 
-        feed(pipe, Files.writeString(dir.resolve("password"), "first"));
+        assertThatThrownBy(file::get).hasMessageContaining("is empty");
+        assertThatThrownBy(file::get).hasMessageContaining("open a new client");
+    }
+
+    @Test
+    void aPipeThatHasBecomeAFileIsReadAgain() throws Exception {
+        String pipe = pipe(Files.writeString(dir.resolve("password"), "first"));
+        PasswordFile file = new PasswordFile("password-file", pipe);
         assertThat(file.get().password()).isEqualTo("first");
 
         Files.delete(Path.of(pipe));
@@ -137,7 +142,7 @@ class RepeatedOpeningTest {
     /** Returns a named pipe that delivers the file's content once. */
     private String pipe(Path content) throws Exception {
         String pipe = emptyPipe();
-        feed(pipe, content);
+        resources.add(new ProcessBuilder("cp", content.toString(), pipe).start()::destroy);
         return pipe;
     }
 
@@ -145,9 +150,5 @@ class RepeatedOpeningTest {
         String pipe = dir.resolve("pipe").toString();
         assertThat(new ProcessBuilder("mkfifo", pipe).start().waitFor()).isZero();
         return pipe;
-    }
-
-    private void feed(String pipe, Path content) throws Exception {
-        resources.add(new ProcessBuilder("cp", content.toString(), pipe).start()::destroy);
     }
 }

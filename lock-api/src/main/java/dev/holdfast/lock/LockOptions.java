@@ -290,9 +290,10 @@ public final class LockOptions {
                         || looksSecret(name, values.getOrDefault(name, "")));
     }
 
-    /** Also detects a secret option that a wrong separator has made part of another option's value. */
+    /** Also detects PEM text, and a secret option that a wrong separator has made part of another option's value. */
     private static boolean looksSecret(String name, String value) {
         return SECRET_NAME.matcher(name).matches()
+                || value.contains("-----BEGIN")
                 || SECRET_NAME
                         .matcher(value.substring(0, value.lastIndexOf('=') + 1))
                         .matches();

@@ -161,7 +161,19 @@ class LockOptionsTest {
             assertThat(Tls.read(in)).isEmpty();
             assertThatThrownBy(in::finish)
                     .isInstanceOf(LockConfigurationException.class)
-                    .hasMessageContaining("cannot read ");
+                    .message()
+                    .containsPattern("cannot read .*: it .*; check ");
+        }
+    }
+
+    @Test
+    void aKeyInPlaceOfItsPathIsNotShown() {
+        String pem = "-----BEGIN%20PRIVATE%20KEY-----c2VjcmV0";
+        for (String files : List.of("tls-cert=/dev/null&tls-key=c2VjcmV0", "tls-cert=" + pem + "&tls-key=" + pem)) {
+            LockOptions.Reader in =
+                    LockOptions.parse("redis://h?tls=true&" + files).reader(Tls.OPTIONS);
+            assertThat(Tls.read(in)).isEmpty();
+            assertThatThrownBy(in::finish).hasMessageContaining("cannot read ").hasMessageNotContaining("c2VjcmV0");
         }
     }
 

@@ -2,7 +2,10 @@ package dev.holdfast.lock.internal;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import org.jspecify.annotations.Nullable;
@@ -19,8 +22,36 @@ public final class OptionFile {
         this.name = name;
     }
 
-    /** Returns the first bytes of the file, at most {@code limit} of them. Blocks on file I/O. */
+    /**
+     * Returns the content of the file. Blocks on file I/O.
+     *
+     * @param limit the largest size in bytes, so that an endless file such as /dev/zero fails quickly
+     * @throws IOException with a problem and its remedy, such as "does not exist; check the path". The exception omits
+     *     the name, which may be a misplaced secret.
+     */
     public byte[] read(int limit) throws IOException {
+        byte[] content;
+        try {
+            content = firstBytes(limit + 1);
+        } catch (NoSuchFileException | InvalidPathException e) {
+            throw new IOException("does not exist; check the path");
+        } catch (AccessDeniedException e) {
+            throw new IOException("denies access; check its permissions");
+        } catch (IOException e) {
+            throw new IOException("is not readable; check that the path names a file");
+        }
+        if (content.length > limit) {
+            throw new IOException("is larger than " + limit + " bytes; check that it contains nothing else");
+        }
+        return content;
+    }
+
+    /** Returns whether the latest content came from a pipe. */
+    public boolean isPipe() {
+        return piped != null;
+    }
+
+    private byte[] firstBytes(int limit) throws IOException {
         // The last option of a pasted URI may end in whitespace.
         Path path = Path.of(Files.exists(Path.of(name)) ? name : name.strip());
         byte[] known = piped;
@@ -31,13 +62,8 @@ public final class OptionFile {
         boolean pipe = Files.readAttributes(path, BasicFileAttributes.class).isOther();
         try (InputStream in = Files.newInputStream(path)) {
             byte[] content = in.readNBytes(limit);
-            piped = pipe && content.length > 0 ? content : null;
+            piped = pipe ? content : null;
             return content;
         }
-    }
-
-    @Override
-    public String toString() {
-        return name;
     }
 }

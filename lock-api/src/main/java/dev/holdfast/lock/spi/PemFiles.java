@@ -1,10 +1,10 @@
 package dev.holdfast.lock.spi;
 
 import dev.holdfast.lock.internal.OptionFile;
+import dev.holdfast.lock.internal.OptionFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.InvalidPathException;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.KeyStore;
@@ -24,7 +24,6 @@ import java.util.regex.Pattern;
 final class PemFiles {
     private static final Pattern PKCS8 =
             Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
-    /** Limits reading, so that an endless file such as /dev/zero fails quickly. */
     private static final int MAX_FILE_BYTES = 10_000_000;
 
     private static final List<String> KEY_TYPES = List.of("RSA", "EC", "Ed25519");
@@ -39,15 +38,22 @@ final class PemFiles {
         }
     }
 
-    static Pem read(OptionFile file) throws IOException {
-        try {
-            byte[] content = file.read(MAX_FILE_BYTES + 1);
-            if (content.length > MAX_FILE_BYTES) {
-                throw new IOException("it is larger than " + MAX_FILE_BYTES + " bytes");
+    /** A file, and what messages call it. Users sometimes give a key in place of a path. */
+    record Source(OptionFile file, String shown) {
+        static Source ofCertificates(String name) {
+            return new Source(OptionFiles.named(name), name.contains("-----BEGIN") ? "a file named by PEM text" : name);
+        }
+
+        static Source ofKey(String name) {
+            return new Source(OptionFiles.named(name), "the file of tls-key");
+        }
+
+        Pem read() throws IOException {
+            try {
+                return new Pem(shown, new String(file.read(MAX_FILE_BYTES), StandardCharsets.ISO_8859_1));
+            } catch (IOException e) {
+                throw new IOException("cannot read " + shown + ": it " + e.getMessage(), e);
             }
-            return new Pem(file.toString(), new String(content, StandardCharsets.ISO_8859_1));
-        } catch (IOException | InvalidPathException e) {
-            throw new IOException("cannot read " + file, e);
         }
     }
 

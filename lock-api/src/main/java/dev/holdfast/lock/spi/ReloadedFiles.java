@@ -1,9 +1,8 @@
 package dev.holdfast.lock.spi;
 
 import dev.holdfast.lock.internal.Log;
-import dev.holdfast.lock.internal.OptionFile;
-import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.spi.PemFiles.Pem;
+import dev.holdfast.lock.spi.PemFiles.Source;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
@@ -21,22 +20,22 @@ final class ReloadedFiles<T> {
 
     private record Parsed<T>(List<Pem> contents, T value) {}
 
-    private final List<OptionFile> files;
+    private final List<Source> files;
     private final Parser<T> parser;
     private final AtomicBoolean warned = new AtomicBoolean();
     private volatile Parsed<T> parsed;
 
-    ReloadedFiles(List<String> names, Parser<T> parser) throws IOException, GeneralSecurityException {
-        this.files = names.stream().map(OptionFiles::named).toList();
+    ReloadedFiles(List<Source> files, Parser<T> parser) throws IOException, GeneralSecurityException {
+        this.files = files;
         this.parser = parser;
         List<Pem> contents = read(files);
         parsed = new Parsed<>(contents, parser.parse(contents));
     }
 
-    private static List<Pem> read(List<OptionFile> files) throws IOException {
+    private static List<Pem> read(List<Source> files) throws IOException {
         List<Pem> contents = new ArrayList<>();
-        for (OptionFile file : files) {
-            contents.add(PemFiles.read(file));
+        for (Source file : files) {
+            contents.add(file.read());
         }
         return contents;
     }

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.spi;
 
 import dev.holdfast.lock.spi.PemFiles.Pem;
+import dev.holdfast.lock.spi.PemFiles.Source;
 import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
@@ -35,7 +36,7 @@ final class ReloadingIdentity extends X509ExtendedKeyManager {
     private record Version(long number, X509ExtendedKeyManager keys) {}
 
     private ReloadingIdentity(String certificate, String key) throws IOException, GeneralSecurityException {
-        pair = new ReloadedFiles<>(List.of(certificate, key), this::parse);
+        pair = new ReloadedFiles<>(List.of(Source.ofCertificates(certificate), Source.ofKey(key)), this::parse);
     }
 
     /** Returns a factory for the files, or one without a key if the file names are empty. */

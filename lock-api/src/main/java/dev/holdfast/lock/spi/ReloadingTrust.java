@@ -1,5 +1,6 @@
 package dev.holdfast.lock.spi;
 
+import dev.holdfast.lock.spi.PemFiles.Source;
 import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
@@ -20,7 +21,7 @@ final class ReloadingTrust extends X509ExtendedTrustManager {
     private final ReloadedFiles<X509ExtendedTrustManager> authorities;
 
     private ReloadingTrust(String file) throws IOException, GeneralSecurityException {
-        authorities = new ReloadedFiles<>(List.of(file), contents -> (X509ExtendedTrustManager)
+        authorities = new ReloadedFiles<>(List.of(Source.ofCertificates(file)), contents -> (X509ExtendedTrustManager)
                 fixed(PemFiles.trustStore(contents.get(0))).getTrustManagers()[0]);
     }
 

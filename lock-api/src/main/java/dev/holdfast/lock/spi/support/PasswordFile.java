@@ -8,9 +8,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.InvalidPathException;
-import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -31,7 +28,7 @@ public final class PasswordFile implements Supplier<Credentials> {
     }
 
     /**
-     * Returns the password, without a user. Blocks on file I/O. A pipe is read only once.
+     * Returns the password, without a user. Blocks on file I/O. The first content of a pipe is kept.
      *
      * @throws LockConfigurationException if the file is missing, empty or unreadable
      */
@@ -40,29 +37,21 @@ public final class PasswordFile implements Supplier<Credentials> {
         String password = read().replaceFirst("\\A\\uFEFF", "").replaceFirst("\\r?\\n\\z", "");
         if (password.isEmpty()) {
             // A file is also empty for a moment while it is rewritten in place.
-            throw unusable("is empty; write the password to it");
+            throw unusable("is empty; write the password to it" + (file.isPipe() ? " and open a new client" : ""));
         }
         return new Credentials("", password);
     }
 
     private String read() {
         try {
-            byte[] content = file.read(MAX_BYTES + 1);
-            if (content.length > MAX_BYTES) {
-                throw unusable("is larger than " + MAX_BYTES + " bytes; it must contain only the password");
-            }
             return StandardCharsets.UTF_8
                     .newDecoder()
-                    .decode(ByteBuffer.wrap(content))
+                    .decode(ByteBuffer.wrap(file.read(MAX_BYTES)))
                     .toString();
         } catch (CharacterCodingException e) {
             throw unusable("is not UTF-8 text; convert it");
-        } catch (NoSuchFileException | InvalidPathException e) {
-            throw unusable("does not exist; check the path");
-        } catch (AccessDeniedException e) {
-            throw unusable("cannot be read; check its permissions");
         } catch (IOException e) {
-            throw unusable("cannot be read; check that the path names a file");
+            throw unusable(String.valueOf(e.getMessage()));
         }
     }
 
