@@ -25,7 +25,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -173,8 +172,7 @@ class KillMatrixIT {
         List<Defect> defects = new ArrayList<>();
         Saboteurs.all().forEach(s -> defects.add(defect(s, checksFor(s.mayFail()))));
         FaultSaboteurs.ofClients().forEach(s -> defects.add(defect(s, List.of(s.detectedBy()))));
-        Stream.of(Mutants.all(), PatternDefects.mutants(), SharedDefects.mutants())
-                .flatMap(List::stream)
+        Mutant.all().stream()
                 .forEach(m ->
                         defects.add(new Defect(m.name(), m.message(), m.detectedBy(), m.mayFail(), () -> failures(m))));
         return defects;

@@ -51,6 +51,12 @@ record Mutant(
             .map(type -> Path.of(URI.create(Loader.location(type).toString())).toString())
             .collect(Collectors.joining(File.pathSeparator));
 
+    static List<Mutant> all() {
+        return Stream.of(Mutants.all(), PatternDefects.mutants(), SharedDefects.mutants())
+                .flatMap(List::stream)
+                .toList();
+    }
+
     static Mutant of(
             String name, String file, String line, String into, String message, String detectedBy, String... others) {
         Set<String> mayFail = new TreeSet<>(Arrays.asList(others));
@@ -65,6 +71,11 @@ record Mutant(
 
     /** Compiles the mutant and loads the test class in a class loader that uses it. */
     Class<?> load(Class<?> testClass, Path directory) throws IOException, ClassNotFoundException {
+        return new Loader(apply(directory)).loadClass(testClass.getName());
+    }
+
+    /** Compiles the changed source file into a new subdirectory, and returns that subdirectory. */
+    Path apply(Path directory) throws IOException {
         // Joining the lines makes matching independent of formatting. Line comments would swallow the rest.
         String source = oneLine(Files.readString(SOURCES.resolve(file))
                 .replaceAll("(?m)^\\s*//.*$", "")
@@ -78,7 +89,7 @@ record Mutant(
         String changed = source.replace(anchor, into);
         Path classes = Files.createTempDirectory(directory, "mutant");
         compile(changed, classes);
-        return new Loader(classes).loadClass(testClass.getName());
+        return classes;
     }
 
     private static String oneLine(String text) {
