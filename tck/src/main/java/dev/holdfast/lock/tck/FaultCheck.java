@@ -4,9 +4,9 @@ import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.internal.catalog.Check;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fault.OverclaimingProvider;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.internal.runner.RepeatCommand;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -36,7 +36,7 @@ public final class FaultCheck {
         List<Optional<String>> failures = new ArrayList<>();
         UriTck.run(
                 Proxies.override(Harness.class, servers, "close", (args, original) -> null),
-                Suite.all(Profile.current()),
+                Catalog.all(Profile.current()),
                 List.of(check(fault)),
                 false,
                 reports,
@@ -97,7 +97,7 @@ public final class FaultCheck {
 
     private static Check check(Fault fault) {
         String name = fault.name().replace("_", "");
-        return Check.all().stream()
+        return Catalog.checks().stream()
                 .filter(check -> check.family().equals(Check.Family.Guarantees.name()))
                 .filter(check -> check.name().toUpperCase(Locale.ROOT).endsWith(name))
                 .findFirst()

@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.internal.checks.NemesisChecks;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.internal.runner.ConsoleProgress;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis;
 import dev.holdfast.lock.tck.internal.runner.RepeatCommand;
@@ -66,7 +67,7 @@ public final class Kit {
     private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
 
     private final PrintStream out;
-    private final Suite suite = Profile.currentSuite();
+    private final Suite suite = Catalog.currentSuite();
     private final Map<String, List<String>> arguments = new HashMap<>();
 
     private Kit(PrintStream out, String[] args) {

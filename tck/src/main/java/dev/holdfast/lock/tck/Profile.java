@@ -1,6 +1,5 @@
 package dev.holdfast.lock.tck;
 
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import java.util.Locale;
 
 /**
@@ -21,28 +20,15 @@ public enum Profile {
 
     /** Returns the profile of this run. */
     public static Profile current() {
-        return currentSuite().rounds();
-    }
-
-    static Suite currentSuite() {
-        return suite(System.getProperty(PROPERTY, "quick"));
-    }
-
-    /** Returns the checks and rounds that a value of {@link #PROPERTY} selects. */
-    static Suite suite(String name) {
-        // These values are no constants, because a new constant would break exhaustive switches.
-        if (name.equalsIgnoreCase(Suite.SAFETY)) {
-            return Suite.safety();
-        }
-        if (name.equalsIgnoreCase(Suite.GATE)) {
-            return Suite.gate();
-        }
-        for (Profile profile : values()) {
-            if (profile.name().equalsIgnoreCase(name)) {
-                return Suite.all(profile);
-            }
-        }
-        throw new IllegalArgumentException(PROPERTY + " is \"" + name + "\"; expected safety, gate, quick or full");
+        String name = System.getProperty(PROPERTY, "quick");
+        // Safety and gate are no constants, because a new constant would break exhaustive switches.
+        return switch (name.toLowerCase(Locale.ROOT)) {
+            case "safety", "gate", "quick" -> QUICK;
+            case "full" -> FULL;
+            default ->
+                throw new IllegalArgumentException(
+                        PROPERTY + " is \"" + name + "\"; expected safety, gate, quick or full");
+        };
     }
 
     /** Returns {@code quick} or {@code full}, according to this profile. */

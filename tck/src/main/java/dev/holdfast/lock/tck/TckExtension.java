@@ -6,6 +6,7 @@ import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.internal.runner.HarnessPool;
 import dev.holdfast.lock.tck.internal.runner.RepeatCommand;
 import dev.holdfast.lock.tck.internal.runner.TckRun;
@@ -48,7 +49,7 @@ final class TckExtension
         }
         Path directory = Path.of(
                 context.getConfigurationParameter(Report.DIRECTORY_PROPERTY).orElse("target/holdfast-tck"));
-        Suite suite = Profile.suite(
+        Suite suite = Catalog.suite(
                 context.getConfigurationParameter(Profile.PROPERTY).orElse("quick"));
         boolean strict = context.getConfigurationParameter(STRICT_PROPERTY)
                 .map(Boolean::valueOf)
@@ -111,7 +112,7 @@ final class TckExtension
     }
 
     private static @Nullable Check check(ExtensionContext context) {
-        return context.getTestMethod().map(Check::of).orElse(null);
+        return context.getTestMethod().map(Catalog::check).orElse(null);
     }
 
     /** Borrows a harness here, so that waiting for one does not count against the check's timeout. */

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.memory.MemoryLockProvider;
 import dev.holdfast.lock.tck.internal.catalog.Category;
-import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -20,15 +20,15 @@ class GateProfileTest {
 
     @Test
     void defaultProfileHasEveryCheckAndNoAllowance() {
-        assertThat(Profile.suite("quick").checks()).isEqualTo(Check.all());
-        assertThat(Profile.suite("quick").livenessAllowance()).isZero();
-        assertThat(Profile.suite("full").livenessAllowance()).isZero();
+        assertThat(Catalog.suite("quick").checks()).isEqualTo(Catalog.checks());
+        assertThat(Catalog.suite("quick").livenessAllowance()).isZero();
+        assertThat(Catalog.suite("full").livenessAllowance()).isZero();
     }
 
     @Test
     void gateKeepsEveryCheckOfTheVerdictExceptRandomFaults() {
-        assertThat(Profile.suite("gate").checks())
-                .containsAll(Check.all().stream()
+        assertThat(Catalog.suite("gate").checks())
+                .containsAll(Catalog.checks().stream()
                         .filter(check -> check.category() == Category.SAFETY
                                 || check.family().matches("NodeLoss|Fencing"))
                         .filter(check -> !check.family().equals("Nemesis"))
@@ -39,8 +39,8 @@ class GateProfileTest {
     @Test
     void gateExtendsLivenessLimitsButNotSafetyLimits() throws Exception {
         long late = LIMIT.multipliedBy(2).toNanos();
-        CheckContext gate = context(Suite.gate());
-        CheckContext quick = context(Suite.all(Profile.QUICK));
+        CheckContext gate = context(Catalog.gate());
+        CheckContext quick = context(Catalog.all(Profile.QUICK));
 
         gate.timing().assertWithin("a grant", 0, late, LIMIT);
 

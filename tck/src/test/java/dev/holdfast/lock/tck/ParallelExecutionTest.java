@@ -6,6 +6,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectNeste
 import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.internal.runner.HarnessPool;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
@@ -85,7 +86,7 @@ class ParallelExecutionTest {
     private int countOverlapping(String one, String other, long limitMillis) {
         ParallelExecutionTest.limitMillis = limitMillis;
         EngineTestKit.engine("junit-jupiter")
-                .selectors(Check.all().stream()
+                .selectors(Catalog.checks().stream()
                         .filter(check -> List.of(one, other).contains(check.name()))
                         .map(ParallelExecutionTest::select)
                         .toArray(DiscoverySelector[]::new))

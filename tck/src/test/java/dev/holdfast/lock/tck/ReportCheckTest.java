@@ -2,11 +2,10 @@ package dev.holdfast.lock.tck;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.lock.tck.internal.catalog.Check;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.JsonWriter;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -30,16 +29,16 @@ class ReportCheckTest {
     @Test
     void rejectsMissingShortAndFailingReports() throws Exception {
         assertThat(verdict("a.B=1")).contains("missing");
-        Report report = new Report("a.B", Suite.all(Profile.QUICK));
-        report.add(Check.all().get(0), new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
+        Report report = new Report("a.B", Catalog.all(Profile.QUICK));
+        report.add(Catalog.checks().get(0), new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
         assertThat(report.write(reports)).exists();
         assertThat(verdict("a.B=1")).isEmpty();
         assertThat(verdict("a.B=2")).contains("1 checks were executed").contains("at least 2");
         for (CheckResult.Outcome outcome :
                 List.of(CheckResult.Outcome.FAILED, CheckResult.Outcome.ABORTED, CheckResult.Outcome.MISSING)) {
-            Report bad = new Report("a.C", Suite.all(Profile.QUICK));
-            bad.add(Check.all().get(0), new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
-            bad.add(Check.all().get(1), new CheckResult(outcome, null, "seen", 1));
+            Report bad = new Report("a.C", Catalog.all(Profile.QUICK));
+            bad.add(Catalog.checks().get(0), new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
+            bad.add(Catalog.checks().get(1), new CheckResult(outcome, null, "seen", 1));
             assertThat(bad.write(reports)).exists();
             assertThat(verdict("a.C=1")).contains("1 checks " + outcome);
         }

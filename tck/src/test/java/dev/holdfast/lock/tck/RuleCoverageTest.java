@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Rules;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,35 +18,35 @@ class RuleCoverageTest {
     @Test
     void everyRuleHasACheckAndEveryCheckARule() {
         Set<String> cited = new TreeSet<>();
-        Check.all().forEach(c -> cited.addAll(c.rules()));
+        Catalog.checks().forEach(c -> cited.addAll(c.rules()));
         assertThat(Rules.texts().keySet()).containsAll(cited);
         Set<String> uncited = new TreeSet<>(Rules.texts().keySet());
         uncited.removeAll(cited);
         assertThat(uncited).as("rules without a check").isEmpty();
-        assertThat(Check.all())
+        assertThat(Catalog.checks())
                 .allSatisfy(c -> assertThat(c.rules()).as(c.name()).isNotEmpty());
     }
 
     @Test
     void checksAreNamedAfterTheirRule() {
-        assertThat(Check.all()).hasSizeGreaterThan(100).allSatisfy(c -> {
+        assertThat(Catalog.checks()).hasSizeGreaterThan(100).allSatisfy(c -> {
             assertThat(c.name()).matches("required_[A-Z][0-9]+_[a-z][A-Za-z0-9]+");
             assertThat(c.rules()).contains(c.name().split("_", -1)[1]);
         });
-        assertThat(Check.all().stream().map(Check::name)).doesNotHaveDuplicates();
+        assertThat(Catalog.checks().stream().map(Check::name)).doesNotHaveDuplicates();
     }
 
     @Test
     void everyCheckHasItsOwnPlainTitle() {
-        assertThat(Check.all())
+        assertThat(Catalog.checks())
                 .allSatisfy(c ->
                         assertThat(c.title()).as("the @Title of " + c.name()).matches("[A-Z][^_]* [^_]*[^._]"));
-        assertThat(Check.all().stream().map(Check::title)).doesNotHaveDuplicates();
+        assertThat(Catalog.checks().stream().map(Check::title)).doesNotHaveDuplicates();
     }
 
     @Test
     void everyConditionHasASafetyCheck() {
-        assertThat(Suite.safety().checks().stream().map(Check::condition)).contains(Condition.values());
+        assertThat(Catalog.safety().checks().stream().map(Check::condition)).contains(Condition.values());
     }
 
     @Test

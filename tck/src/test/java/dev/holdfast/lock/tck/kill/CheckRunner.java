@@ -4,7 +4,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectNeste
 
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Profile;
-import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -31,7 +31,7 @@ final class CheckRunner {
     private CheckRunner() {}
 
     static List<String> allChecks() {
-        return Check.all().stream()
+        return Catalog.checks().stream()
                 .map(check -> check.name().substring(PREFIX.length()))
                 .toList();
     }

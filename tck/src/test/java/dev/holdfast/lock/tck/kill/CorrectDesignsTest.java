@@ -13,11 +13,11 @@ import dev.holdfast.lock.tck.MemoryHarness;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Category;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -38,7 +38,7 @@ class CorrectDesignsTest {
     Path reports = Path.of("");
 
     private Report run(BackendInterceptor backend, String checks) {
-        return DirectRun.of(backend.harness(true, true), Suite.all(Profile.QUICK), checks, reports);
+        return DirectRun.of(backend.harness(true, true), Catalog.all(Profile.QUICK), checks, reports);
     }
 
     private static void assertPassed(Report report, int atLeast) {
@@ -178,7 +178,7 @@ class CorrectDesignsTest {
                     (args, missing) ->
                             afterLoads.applyAsInt(loaded.getAndSet(false) ? loads.incrementAndGet() : loads.get()));
         });
-        return DirectRun.of(harness, Suite.all(Profile.QUICK), "G7_.*", reports);
+        return DirectRun.of(harness, Catalog.all(Profile.QUICK), "G7_.*", reports);
     }
 
     @Test

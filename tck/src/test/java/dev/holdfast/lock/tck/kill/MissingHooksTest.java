@@ -9,9 +9,9 @@ import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.ServerNode;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -142,7 +142,7 @@ class MissingHooksTest {
     }
 
     private void assertPasses(QuorumCluster cluster, Harness harness, String checks) {
-        Report report = DirectRun.of(harness, Suite.all(Profile.QUICK), checks, reports);
+        Report report = DirectRun.of(harness, Catalog.all(Profile.QUICK), checks, reports);
         assertThat(report.failures())
                 .extracting(failure -> failure.check().shortName() + ": "
                         + failure.result().detail().replaceFirst("(?s)events:.*", ""))

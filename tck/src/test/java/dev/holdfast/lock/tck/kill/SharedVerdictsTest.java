@@ -8,10 +8,10 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.DirectRun;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
@@ -130,6 +130,6 @@ class SharedVerdictsTest {
     }
 
     private Report run(String check, BackendInterceptor backend) {
-        return DirectRun.of(backend.harness(true, true), Suite.gate(), check, reports);
+        return DirectRun.of(backend.harness(true, true), Catalog.gate(), check, reports);
     }
 }

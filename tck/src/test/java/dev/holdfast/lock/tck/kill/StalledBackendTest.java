@@ -10,12 +10,12 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Profile;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Failure;
 import dev.holdfast.lock.tck.internal.report.Headline;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.SplittableRandom;
@@ -33,7 +33,7 @@ class StalledBackendTest {
     @Test
     void stallsBeforeAndAfterAnyRequestViolateNothing() {
         for (int oneIn : new int[] {4, 25}) {
-            Report report = DirectRun.of(new Stalling(oneIn).harness(true, true), Suite.safety(), ".*", reports);
+            Report report = DirectRun.of(new Stalling(oneIn).harness(true, true), Catalog.safety(), ".*", reports);
             assertThat(report.failures()).as("failures that the stalls cause").isNotEmpty();
             assertThat(report.headlines())
                     .as(ConsoleSummary.of(report))
@@ -67,7 +67,7 @@ class StalledBackendTest {
                         return super.acquire(client, attempt, deadline + STALL.toNanos());
                     }
                 }.harness(true, true),
-                Suite.gate(),
+                Catalog.gate(),
                 checks,
                 reports);
         assertThat(report.failures()).as(ConsoleSummary.of(report)).isEmpty();
@@ -85,7 +85,7 @@ class StalledBackendTest {
                         return super.renew(held, lease, deadline);
                     }
                 }.harness(true, true),
-                Suite.all(Profile.QUICK),
+                Catalog.all(Profile.QUICK),
                 "N1_.*|L7_.*",
                 reports);
         assertThat(report.failures()).extracting(Failure::label).containsExactly("liveness", "liveness");

@@ -16,7 +16,6 @@ import dev.holdfast.lock.tck.MemoryHarness;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Failure;
@@ -24,6 +23,7 @@ import dev.holdfast.lock.tck.internal.report.Headline;
 import dev.holdfast.lock.tck.internal.report.Headline.Status;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -41,7 +41,7 @@ class VerdictTest {
     Path reports = Path.of("");
 
     private Report run(BackendInterceptor backend, String checks) {
-        return DirectRun.of(backend.harness(true, true), Suite.all(Profile.QUICK), checks, reports);
+        return DirectRun.of(backend.harness(true, true), Catalog.all(Profile.QUICK), checks, reports);
     }
 
     private static List<Status> statuses(Report report) {
@@ -50,7 +50,7 @@ class VerdictTest {
 
     @Test
     void safetyProfileGivesACompleteVerdictOnACluster() throws Exception {
-        Report report = DirectRun.of(new QuorumCluster(3).harness(true, true), Suite.safety(), ".*", reports);
+        Report report = DirectRun.of(new QuorumCluster(3).harness(true, true), Catalog.safety(), ".*", reports);
         assertThat(statuses(report))
                 .as(ConsoleSummary.of(report))
                 .containsExactly(Status.PASSED, Status.PASSED, Status.PASSED);
@@ -146,7 +146,7 @@ class VerdictTest {
     void faultWithoutEffectIsInconclusive() {
         Report report = DirectRun.of(
                 FaultCheck.ignoring(new MemoryHarness(true), Fault.SERVER_RESTART),
-                Suite.all(Profile.QUICK),
+                Catalog.all(Profile.QUICK),
                 "G1_underServerRestart",
                 reports);
         assertThat(report.failures()).extracting(Failure::label).containsExactly("inconclusive");

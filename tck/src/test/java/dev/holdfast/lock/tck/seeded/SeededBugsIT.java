@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Profile;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -73,7 +73,7 @@ class SeededBugsIT {
     private Report run(Variant variant, Path reports) {
         return DirectRun.of(
                 servers.harness(variant),
-                variant.isCorrect() ? Suite.safety() : Suite.all(Profile.QUICK),
+                variant.isCorrect() ? Catalog.safety() : Catalog.all(Profile.QUICK),
                 variant.isCorrect() ? ".*" : variant.check(),
                 reports.resolve(variant.id()));
     }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Headline;
 import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.Executors;
@@ -45,7 +45,7 @@ class StalledServerIT {
             ScheduledFuture<?> stalls = threads.scheduleAtFixedRate(
                     () -> servers.stallRedis(STALL), PERIOD.toMillis(), PERIOD.toMillis(), TimeUnit.MILLISECONDS);
             Report report =
-                    DirectRun.of(harness, Suite.safety(), System.getProperty("holdfast.stalled", ".*"), reports);
+                    DirectRun.of(harness, Catalog.safety(), System.getProperty("holdfast.stalled", ".*"), reports);
             String summary = ConsoleSummary.of(report);
             assertThat(stalls.isDone()).as("the stalls ended early").isFalse();
             assertThat(report.count(CheckResult.Outcome.PASSED)).as(summary).isPositive();

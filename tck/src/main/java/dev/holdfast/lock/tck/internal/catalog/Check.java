@@ -1,26 +1,15 @@
 package dev.holdfast.lock.tck.internal.catalog;
 
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.LockProviderTck;
-import dev.holdfast.lock.tck.Rule;
 import java.lang.reflect.Method;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
-import java.util.function.Function;
-import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Nested;
-import org.junit.jupiter.api.Test;
 
 /**
  * Identifies one check of the TCK.
  *
- * @param family the simple name of the nested class of {@link LockProviderTck}
+ * @param family the simple name of the nested class of {@code LockProviderTck}
  * @param method the test method
  * @param rules the identifiers of the rules that the check verifies
  */
@@ -29,19 +18,6 @@ public record Check(String family, Method method, List<String> rules) {
     public static final String MINORITY_LOSS = "required_G4_minorityIsLostWhileOneHoldsAndOthersWait";
 
     private static final Set<String> TOKEN_RULES = Set.of("F1", "F2", "F4", "F5", "F6", "G2", "H3");
-    private static final List<Check> ALL = find();
-    private static final Map<Method, Check> BY_METHOD =
-            ALL.stream().collect(Collectors.toUnmodifiableMap(Check::method, Function.identity()));
-
-    /** Returns all checks, ordered by family and name. */
-    public static List<Check> all() {
-        return ALL;
-    }
-
-    /** Returns the check for a test method, or null if the method is not part of the TCK. */
-    public static @Nullable Check of(Method method) {
-        return BY_METHOD.get(method);
-    }
 
     public String name() {
         return method.getName();
@@ -121,25 +97,6 @@ public record Check(String family, Method method, List<String> rules) {
     public boolean isExclusiveInProcess() {
         Exclusive exclusive = method.getAnnotation(Exclusive.class);
         return exclusive != null && exclusive.inProcess();
-    }
-
-    private static List<Check> find() {
-        List<Check> all = new ArrayList<>();
-        for (Class<?> family : LockProviderTck.class.getDeclaredClasses()) {
-            if (family.isAnnotationPresent(Nested.class)) {
-                for (Method method : family.getMethods()) {
-                    if (method.isAnnotationPresent(Test.class)) {
-                        Rule rule = method.getAnnotation(Rule.class);
-                        all.add(new Check(
-                                family.getSimpleName(),
-                                method,
-                                rule == null ? List.of() : List.copyOf(Arrays.asList(rule.value()))));
-                    }
-                }
-            }
-        }
-        all.sort(Comparator.comparing((Check c) -> Family.valueOf(c.family)).thenComparing(Check::name));
-        return List.copyOf(all);
     }
 
     /** The check families, in report order. */

@@ -19,43 +19,11 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
     /** The value of {@link Profile#PROPERTY} that selects the backend checks, with generous liveness limits. */
     public static final String GATE = "gate";
 
-    private static final String ADAPTER = "adapter";
+    /** The name of the suite that adapters run. */
+    public static final String ADAPTER = "adapter";
 
     /** Outlasts the stalls of a busy machine, but not the default lease, whose expiry would hide a missing release. */
     private static final Duration GATE_ALLOWANCE = Duration.ofSeconds(5);
-
-    /** Returns the suite of all checks. */
-    public static Suite all(Profile rounds) {
-        return new Suite(rounds.toString(), rounds, Check.all());
-    }
-
-    /** Returns the suite of the safety checks. */
-    public static Suite safety() {
-        return new Suite(
-                SAFETY,
-                Profile.QUICK,
-                Check.all().stream()
-                        .filter(check -> check.category() == Category.SAFETY)
-                        .toList());
-    }
-
-    /** Returns the suite that judges the order and outcome of events on real servers. */
-    public static Suite gate() {
-        return new Suite(
-                GATE,
-                Profile.QUICK,
-                Check.all().stream()
-                        .filter(check -> !check.isEngineCheck() && !check.isSoak())
-                        .toList());
-    }
-
-    /** Returns the suite of the checks that hold for any lock of this kind. Such a lock promises no time limits. */
-    public static Suite adapter(LockKind kind) {
-        return new Suite(
-                ADAPTER,
-                Profile.QUICK,
-                Check.all().stream().filter(check -> check.appliesTo(kind)).toList());
-    }
 
     /** Returns the time that is added to each liveness limit. A check waits for it only if it would otherwise fail. */
     public Duration livenessAllowance() {

@@ -4,7 +4,6 @@ import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import java.io.IOException;
@@ -37,7 +36,7 @@ public final class AdapterRun {
             Function<MissingHook, SkipReason> skipReason)
             throws InterruptedException {
         try (harness) {
-            TckRun run = new TckRun(name, Suite.adapter(harness.kind()), false, directory, skipReason);
+            TckRun run = new TckRun(name, Catalog.adapter(harness.kind()), false, directory, skipReason);
             Optional.ofNullable(System.getProperty(RepeatCommand.ONLY_PROPERTY)).ifPresent(run::select);
             run.open(harness, clock);
             List<Check> longestFirst = run.selected().stream()

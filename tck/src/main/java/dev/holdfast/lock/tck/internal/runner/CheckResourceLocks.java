@@ -25,14 +25,14 @@ public final class CheckResourceLocks implements ResourceLocksProvider {
 
     private static final Set<Lock> READERS = Stream.concat(
                     Stream.of(ALL),
-                    Check.all().stream().filter(Check::isExclusive).map(CheckResourceLocks::key))
+                    Catalog.checks().stream().filter(Check::isExclusive).map(CheckResourceLocks::key))
             .distinct()
             .map(key -> new Lock(key, ResourceAccessMode.READ))
             .collect(Collectors.toUnmodifiableSet());
 
     @Override
     public Set<Lock> provideForMethod(List<Class<?>> enclosing, Class<?> testClass, Method method) {
-        Check check = Check.of(method);
+        Check check = Catalog.check(method);
         return check != null && !check.isExclusive()
                 ? READERS
                 : Set.of(new Lock(key(check), ResourceAccessMode.READ_WRITE));

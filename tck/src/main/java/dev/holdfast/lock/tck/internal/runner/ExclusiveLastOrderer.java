@@ -22,7 +22,7 @@ public final class ExclusiveLastOrderer implements MethodOrderer {
             new Random().orderMethods(context);
         }
         context.getMethodDescriptors().sort(Comparator.comparing((MethodDescriptor method) -> {
-            Check check = Check.of(method.getMethod());
+            Check check = Catalog.check(method.getMethod());
             return check == null || check.isExclusive();
         }));
     }

@@ -10,6 +10,7 @@ import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.report.CheckResult.Outcome;
 import dev.holdfast.lock.tck.internal.report.ConditionResult.Status;
 import dev.holdfast.lock.tck.internal.report.MatrixCell.Evidence;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -37,7 +38,7 @@ class ConditionVerdictTest {
     }
 
     private void skip(Condition condition) {
-        Check.all().stream()
+        Catalog.checks().stream()
                 .filter(check -> check.condition() == condition)
                 .forEach(
                         check -> report.add(check, new CheckResult(Outcome.SKIPPED, SkipReason.NO_HOOK, "no hook", 0)));

@@ -7,8 +7,8 @@ import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Check;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.Event.Kind;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -104,7 +104,7 @@ class ReportPageTest {
     @Test
     void untrustedTextIsEscaped() throws Exception {
         Report report = Reports.empty("a.B", HOSTILE);
-        Check check = Check.all().get(0);
+        Check check = Catalog.checks().get(0);
         report.add(check, new CheckResult(CheckResult.Outcome.FAILED, null, HOSTILE, 1));
         report.add(check, List.of(event(1, HOSTILE, Kind.FAILED, HOSTILE), event(2, "", Kind.FAULT, HOSTILE)), true);
         Document page = parsed(ReportPage.of(report));
@@ -122,9 +122,9 @@ class ReportPageTest {
         assertThat(texts(parsed(ReportPage.of(Reports.passing("a.B", "one"))), "//p[@class='verdict good']"))
                 .singleElement()
                 .asString()
-                .contains(Check.all().size() + " passed, 0 failed");
+                .contains(Catalog.checks().size() + " passed, 0 failed");
         Report failing = Reports.passing("a.B", "one");
-        Check check = Check.all().get(5);
+        Check check = Catalog.checks().get(5);
         failing.add(check, new CheckResult(CheckResult.Outcome.FAILED, null, "X9 is broken", 1));
         failing.add(check, EVENTS, true);
         failing.add(new MatrixCell(
@@ -164,8 +164,8 @@ class ReportPageTest {
     @Test
     void pageOpensWithTheHeadlinesAndThenTheFailures() throws Exception {
         Report report = Reports.passing("a.B", "one");
-        Check early = Check.all().get(0);
-        Check late = Check.all().get(Check.all().size() - 1);
+        Check early = Catalog.checks().get(0);
+        Check late = Catalog.checks().get(Catalog.checks().size() - 1);
         report.add(early, new CheckResult(CheckResult.Outcome.FAILED, null, "late", 1, Set.of(Property.PROGRESS)));
         report.add(late, new CheckResult(CheckResult.Outcome.FAILED, null, "twice", 1, Set.of(Property.EXCLUSION)));
         Document page = parsed(ReportPage.of(report));
@@ -202,9 +202,9 @@ class ReportPageTest {
 
     @Test
     void partialRunHasItsOwnVerdict(@TempDir Path directory) throws Exception {
-        Report part = new Report("a.Part", Suite.all(Profile.QUICK));
-        part.add(Check.all().get(0), new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
-        Check.all().stream()
+        Report part = new Report("a.Part", Catalog.all(Profile.QUICK));
+        part.add(Catalog.checks().get(0), new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
+        Catalog.checks().stream()
                 .skip(1)
                 .forEach(check -> part.add(check, new CheckResult(CheckResult.Outcome.MISSING, null, "", 0)));
         assertThat(texts(parsed(ReportPage.of(part)), "//p[@class='verdict part']"))
@@ -213,7 +213,7 @@ class ReportPageTest {
                 .contains("Partial run", "1 passed, 0 failed");
         part.write(directory);
         assertThat(texts(parsed(Files.readString(directory.resolve(IndexPage.FILE))), "//td[@class='verdict part']"))
-                .containsExactly("\u2013 1of " + Check.all().size());
+                .containsExactly("\u2013 1of " + Catalog.checks().size());
     }
 
     @Test
@@ -223,9 +223,9 @@ class ReportPageTest {
         for (int i = 0; i < 10_000; i++) {
             many.add(event(i, "A", Kind.BUSY, "number " + i + " is here"));
         }
-        Check.all().forEach(check -> report.add(check, many, false));
+        Catalog.checks().forEach(check -> report.add(check, many, false));
         String page = ReportPage.of(report);
-        assertThat(page.length()).isLessThan(20_000 * Check.all().size());
+        assertThat(page.length()).isLessThan(20_000 * Catalog.checks().size());
         assertThat(page).contains("number 0 is here", "number 9999 is here", "9940 events omitted");
     }
 
@@ -234,7 +234,7 @@ class ReportPageTest {
         Files.writeString(directory.resolve("other.json"), "{\"provider\": \"none of ours\"}");
         Reports.passing("a.One", "first").write(directory);
         Report failing = Reports.passing("a.Two", "second");
-        failing.add(Check.all().get(0), new CheckResult(CheckResult.Outcome.FAILED, null, "", 1));
+        failing.add(Catalog.checks().get(0), new CheckResult(CheckResult.Outcome.FAILED, null, "", 1));
         failing.add(new MatrixCell(
                 Property.EXCLUSION,
                 Fault.NODE_LOSS,
@@ -251,7 +251,7 @@ class ReportPageTest {
         assertThat(texts(index, "//th/a")).containsExactly("memoryfirst", "memorysecond");
         assertThat(all(index, "//td[@class='verdict good']")).hasSize(1);
         assertThat(texts(index, "//td[@class='verdict bad']"))
-                .containsExactly("\u2718 1of " + Check.all().size());
+                .containsExactly("\u2718 1of " + Catalog.checks().size());
         assertThat(texts(index, "//td[@class='witnessed seen']")).containsExactly("\u25b3");
         assertThat(all(index, "//td[@class='tested']")).isNotEmpty();
     }

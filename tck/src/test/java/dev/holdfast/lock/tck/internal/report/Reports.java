@@ -8,10 +8,10 @@ import dev.holdfast.lock.tck.MemoryHarness;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.history.LeaseRecord;
 import dev.holdfast.lock.tck.internal.history.LockId;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -24,7 +24,7 @@ final class Reports {
     private Reports() {}
 
     static Report empty(String testClass, String configuration) throws Exception {
-        Report report = new Report(testClass, Suite.all(Profile.QUICK));
+        Report report = new Report(testClass, Catalog.all(Profile.QUICK));
         try (MemoryHarness harness = new MemoryHarness(true) {
                     @Override
                     public String configuration() {
@@ -43,7 +43,7 @@ final class Reports {
 
     static Report passing(String testClass, String configuration) throws Exception {
         Report report = empty(testClass, configuration);
-        Check.all().forEach(check -> report.add(check, new CheckResult(CheckResult.Outcome.PASSED, null, "", 1)));
+        Catalog.checks().forEach(check -> report.add(check, new CheckResult(CheckResult.Outcome.PASSED, null, "", 1)));
         report.cells().stream()
                 .filter(MatrixCell::claimed)
                 .forEach(cell -> report.add(new MatrixCell(
@@ -52,7 +52,7 @@ final class Reports {
     }
 
     static Check check(String name) {
-        return Check.all().stream()
+        return Catalog.checks().stream()
                 .filter(check -> check.matches(name))
                 .findFirst()
                 .orElseThrow();
