@@ -80,6 +80,7 @@ class RunIT {
     }
 
     @Test
+    @Tag("smoke")
     void passesTheTokenAndReturnsTheProgramsExitCode() throws Exception {
         String script = "echo $HOLDFAST_NAME $HOLDFAST_TOKEN $HOLDFAST_LEASE $HOLDFAST_PERMIT; exit 7";
         ChildJvm.Result result = runToEnd("--name", "nightly", "--wait", "5s", uri(), "--", "sh", "-c", script);

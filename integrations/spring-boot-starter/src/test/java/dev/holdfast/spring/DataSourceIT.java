@@ -119,6 +119,7 @@ class DataSourceIT {
     }
 
     @Test
+    @Tag("smoke")
     void anR2dbcTransactionCommitsOnlyUnderTheLock() {
         sql.execute("CREATE TABLE stock AS SELECT 10 AS quantity");
         ConnectionFactory connections = server.connectionFactory(database);
