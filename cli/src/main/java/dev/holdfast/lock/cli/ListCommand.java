@@ -1,6 +1,7 @@
 package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockStatus;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -60,10 +61,11 @@ final class ListCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         List<String> names = names();
-        try (LockClient locks = UriArgument.openToInspect(UriArgument.resolve(uri))) {
+        String resolved = UriArgument.resolve(uri);
+        try (LockClient locks = UriArgument.openToInspect(resolved)) {
             Optional<List<LockStatus>> found = names.isEmpty() ? locks.heldLocks() : inspect(locks, names);
             if (found.isPresent()) {
-                print(locks, found.get());
+                print(locks, found.get(), namespaceOf(resolved));
             } else {
                 // Standard output stays empty, so that a JSON consumer does not read the message.
                 PrintWriter to = format == Format.JSON ? err : out;
@@ -98,7 +100,12 @@ final class ListCommand implements Callable<Integer> {
         return found.isEmpty() ? Optional.empty() : Optional.of(found);
     }
 
-    private void print(LockClient client, List<LockStatus> found) throws InterruptedException {
+    private static String namespaceOf(String uri) {
+        return Text.printable(
+                LockOptions.parse(uri).option(LockOptions.NAMESPACE.name()).orElse(LockOptions.NAMESPACE.fallback()));
+    }
+
+    private void print(LockClient client, List<LockStatus> found, String namespace) throws InterruptedException {
         List<Listing> locks = new ArrayList<>();
         for (LockStatus status : found) {
             locks.add(Listing.of(client, status));
@@ -106,13 +113,18 @@ final class ListCommand implements Callable<Integer> {
         if (format == Format.JSON) {
             out.println(StatusJson.of(locks));
         } else if (locks.isEmpty()) {
-            out.println("no lock is held");
+            out.println("no lock is held in namespace " + namespace);
         } else {
             for (Listing lock : locks) {
                 if (name == null || permits != null) {
                     out.println("lock:    " + Text.printable(lock.status().name()));
                 }
                 lock.lines().forEach(out::println);
+            }
+            if (found.stream().allMatch(status -> status.holder().isEmpty())) {
+                // Scripts read the lines on standard output.
+                err.println("holdfast: no holder was found in namespace " + namespace);
+                err.flush();
             }
         }
     }

@@ -221,6 +221,7 @@ final class RunCommand implements Callable<Integer> {
         try (guard) {
             Optional<Lease> granted = locks.tryAcquire(request);
             if (!guard.endWait()) {
+                granted.ifPresent(Lease::close);
                 return TERMINATED;
             }
             return granted.isPresent()

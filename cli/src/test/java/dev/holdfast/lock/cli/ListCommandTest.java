@@ -30,7 +30,8 @@ class ListCommandTest {
 
     @Test
     void withoutANameAllHeldLocksAreListed() throws Exception {
-        assertThat(output("list", URI)).isEqualToIgnoringNewLines("no lock is held");
+        assertThat(output("list", URI)).isEqualToIgnoringNewLines("no lock is held in namespace holdfast");
+        assertThat(output("list", "--name=a", URI + "?namespace=shop")).contains("nobody", "in namespace shop");
         String hostile = "a\"\\\n\u001b\u00e9";
         try (LockClient client = LockProviders.open(URI);
                 Lease b = client.acquire(LockRequest.of("b"));
