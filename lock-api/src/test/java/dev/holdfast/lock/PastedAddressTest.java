@@ -19,6 +19,8 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Addresses as people paste them: what is accepted, what is refused, and which correction is offered. */
 class PastedAddressTest {
@@ -275,5 +277,20 @@ class PastedAddressTest {
         } finally {
             Thread.currentThread().setContextClassLoader(before);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "r2dbc:postgresql://db:5432/shop, postgresql://USER:PASSWORD@db:5432/shop",
+        "r2dbc:pool:postgres://app:secret@db/shop?maxSize=3, postgresql://USER:PASSWORD@db/shop",
+        "r2dbcs:mariadb://db/shop?password=secret, mysql://USER:PASSWORD@db/shop?tls=true",
+        "r2dbc:mysql://app:1/secret?@db/shop, mysql://USER:PASSWORD@HOST/DATABASE",
+        "r2dbc:h2:mem:///shop, postgresql://USER:PASSWORD@HOST/DATABASE"
+    })
+    void anR2dbcUrlIsRefusedWithTheUriToUse(String url, String uri) {
+        assertThatThrownBy(() -> LockOptions.parse(url))
+                .isInstanceOf(LockConfigurationException.class)
+                .hasMessageContaining("use " + uri)
+                .hasMessageNotContaining("secret");
     }
 }

@@ -19,6 +19,10 @@ final class PastedUris {
     private static final Pattern ENDPOINT = Pattern.compile("(?:(?<scheme>[A-Za-z]+)://)?"
             + "(?<address>(?:[A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+])(?::(?<port>[0-9]{1,5}))?)(?<path>/[A-Za-z0-9._/-]*)?");
 
+    /** The address matches only where it cannot be part of a password. */
+    private static final Pattern R2DBC = Pattern.compile("(?is)r2dbc(?<tls>s)?:(?:pool:|proxy:)*(?<driver>[a-z0-9]+):"
+            + "(?://(?:[^@/?]*@)?(?<address>[a-z0-9._-]+(?::[0-9]{1,5})?/[a-z0-9._-]+)(?:\\?[^@]*)?|.*)");
+
     private PastedUris() {}
 
     /**
@@ -111,6 +115,18 @@ final class PastedUris {
         String rest = "://" + String.join(",", addresses) + path + (tls ? "?tls=true" : "");
         return backend.map(b -> b == KnownBackend.REDIS && addresses.size() > 1 ? KnownBackend.REDLOCK : b)
                 .map(b -> b.scheme() + rest);
+    }
+
+    /** Returns the URI to use in place of an R2DBC URL, without its login and options, or empty for any other text. */
+    static Optional<String> correctR2dbc(String text) {
+        Matcher url = R2DBC.matcher(text);
+        if (!url.matches()) {
+            return Optional.empty();
+        }
+        Optional<KnownBackend> backend = KnownBackend.forScheme(Spelling.lowerCase(url.group("driver")));
+        String address = backend.isEmpty() || url.group("address") == null ? "HOST/DATABASE" : url.group("address");
+        return Optional.of(backend.orElse(KnownBackend.POSTGRESQL).scheme() + "://USER:PASSWORD@" + address
+                + (url.group("tls") == null ? "" : "?tls=true"));
     }
 
     private static String stripStart(String text) {

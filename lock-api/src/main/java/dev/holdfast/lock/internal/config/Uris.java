@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -42,6 +43,11 @@ public final class Uris {
             return List.of("the URI has a lone surrogate, which cannot be written as UTF-8");
         }
         String uri = PastedUris.unwrap(text);
+        Optional<String> insteadOfR2dbc = PastedUris.correctR2dbc(uri);
+        if (insteadOfR2dbc.isPresent()) {
+            return List.of("an R2DBC URL is not supported, because Holdfast opens its own JDBC connections; use "
+                    + insteadOfR2dbc.get());
+        }
         String rest = uri;
         String scheme = "";
         if (!rest.startsWith("//")) {
