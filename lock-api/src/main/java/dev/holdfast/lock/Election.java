@@ -14,6 +14,9 @@ public final class Election implements AutoCloseable {
     /**
      * Returns the lease of the current term, or empty if this candidate does not lead. Like {@link Lease#isHeld()}, it
      * does not block and sends no request. To see which candidate leads, use {@link LockClient#inspect}.
+     *
+     * <p>To step down, release the lease. The body is then interrupted, the lock becomes free when the body has returned,
+     * and the candidate campaigns again.
      */
     public Optional<Lease> leadership() {
         return campaign.leadership();

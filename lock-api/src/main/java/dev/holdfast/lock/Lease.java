@@ -181,6 +181,9 @@ public final class Lease implements AutoCloseable {
      * <p>Blocks for at most twice the operation timeout. Works on an interrupted thread and preserves its flag. This
      * method is idempotent: later calls return {@link ReleaseOutcome#NOT_HELD}. Before the time given to
      * {@link LockRequest#holdAtLeast} has passed, it returns {@link ReleaseOutcome#DEFERRED} without sending a request.
+     *
+     * <p>If the server had dropped the lock, the outcome is {@code NOT_HELD} and the state becomes {@link LeaseState#LOST}.
+     * The client logs that loss and reports it to {@link LockListener#lost}.
      */
     public ReleaseOutcome release() {
         return handle.release();

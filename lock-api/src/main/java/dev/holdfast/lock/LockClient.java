@@ -195,7 +195,8 @@ public final class LockClient implements AutoCloseable {
      * @throws LeaseLostException if the body completed normally but the lease was lost while it ran; the result is
      *     discarded
      */
-    public <T, X extends Exception> T call(LockRequest request, ResultBody<T, X> body) throws InterruptedException, X {
+    public <T extends @Nullable Object, X extends Exception> T call(LockRequest request, ResultBody<T, X> body)
+            throws InterruptedException, X {
         Lease lease = engine.acquireForBody(request.spec());
         T result;
         try {
@@ -261,9 +262,10 @@ public final class LockClient implements AutoCloseable {
      * gets the lock, the body runs on a daemon thread as one term. The term's number is the lease's
      * {@linkplain Lease#token() fencing token}. With {@linkplain LockRequest#permits permits} there are several leaders.
      *
-     * <p>The body is interrupted when the lease is lost or the election is closed, and must then return. When it returns
-     * or throws, the lock is released, and the candidate campaigns again after one second. Outages, refusals and the
-     * body's exceptions are logged and do not end the election. The request's wait limit is ignored.
+     * <p>The body is interrupted when its lease is lost or released, or the election is closed, and must then return.
+     * When it returns or throws, the lock is released, and the candidate campaigns again after one second.
+     * Outages, refusals and the body's exceptions are logged and do not end the election.
+     * The request's wait limit is ignored.
      *
      * @throws IllegalArgumentException if the request contradicts itself, is shared, has an {@linkplain LockRequest#owner
      *     owner}, or asks for a lease that the backend cannot grant
@@ -291,7 +293,7 @@ public final class LockClient implements AutoCloseable {
      * @param <X> the exception that it throws
      */
     @FunctionalInterface
-    public interface ResultBody<T, X extends Exception> {
+    public interface ResultBody<T extends @Nullable Object, X extends Exception> {
         /** Does the work. Pass {@link Lease#token()} to the protected resource. */
         T call(Lease lease) throws X;
     }
@@ -452,20 +454,21 @@ public final class LockClient implements AutoCloseable {
      * Closes the client without taking a lock from running code unannounced.
      *
      * <ol>
-     *   <li>Waits end, and new acquires are refused, with {@link IllegalStateException}. {@linkplain #elect
-     *       Elections} stop, and their bodies are interrupted.
+     *   <li>Waits end, and new acquires are refused, with {@link IllegalStateException}. An owner can still reenter
+     *       its lock. {@linkplain #elect Elections} stop, and their bodies are interrupted.
      *   <li>Renewals continue until other threads have left their bodies, including asynchronous ones, and unlocked
      *       their {@linkplain #asLock views}, and {@linkplain LockRequest#awaitOnClose awaited} leases are released, or
      *       until the {@linkplain LockOptions#CLOSE_TIMEOUT close timeout}.
-     *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and one warning is
-     *       logged. A body that still runs ends with {@link LeaseLostException}.
+     *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and a warning is
+     *       logged. A body that still runs ends with {@link LeaseLostException}. A lease without a listener that another
+     *       live thread has acquired stays held until its release or the close timeout.
      *   <li>The locks are released, and the client disconnects. The lock of a body that still runs, or whose
      *       {@linkplain LockRequest#holdAtLeast minimum hold time} has not passed, is left to expire if the backend can
      *       do that. A lock whose release fails becomes free when its lease expires. All futures are completed.
      * </ol>
      *
      * <p>A blocking body that closes the client gives up its own lock. This method blocks for at most the close timeout, plus
-     * 500 ms to disconnect and 200 ms if it waited for a body. It is idempotent. A concurrent call waits for the
+     * 500 ms to disconnect and 200 ms if it waited for a thread. It is idempotent. A concurrent call waits for the
      * first only while the JVM shuts down, which would otherwise halt under the running bodies.
      */
     @Override

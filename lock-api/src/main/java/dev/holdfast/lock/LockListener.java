@@ -38,7 +38,10 @@ public interface LockListener {
     /** Called when a renewal gets no response. The client retries while the lease is valid. */
     default void renewalFailed(LockEvent event, Throwable cause) {}
 
-    /** Called when the lease is lost, which includes closing the client under a running body. */
+    /**
+     * Called when the lease is lost. That includes a release that finds the lock gone, and closing the client under a
+     * running body.
+     */
     default void lost(LockEvent event, LeaseLoss loss) {}
 
     /** Called when the holder releases the lock or closing the client does. */

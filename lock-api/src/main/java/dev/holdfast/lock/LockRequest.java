@@ -136,7 +136,7 @@ public final class LockRequest {
 
     /**
      * Makes {@link LockClient#close()} treat the lease like a running {@link LockClient#run} body until it is released.
-     * Use it for work that does not fit into a body, such as a group of locks or a task that changes threads. Closing on
+     * Use it for work that does not fit into a body, such as a task that changes threads. Closing on
      * the thread that acquired the lease does not wait for it.
      */
     public LockRequest awaitOnClose() {

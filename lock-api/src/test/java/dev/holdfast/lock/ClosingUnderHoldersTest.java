@@ -12,6 +12,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** C2 and S9: closing a client while application code holds its locks. */
 @Timeout(60)
@@ -244,6 +246,98 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                 assertThat(leases).noneMatch(Lease::isHeld);
                 assertThat(warnings).hasSize(21).last().asString().startsWith("180 more messages");
             }
+        });
+    }
+
+    @Test
+    void closingRenewsAndWaitsForThePlainLeasesOfAnotherThread() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            CompletableFuture<Boolean> closing;
+            try (Lease lease = client.acquire(X.lease(s(1)));
+                    Lease permit = client.acquire(LockRequest.of("p").permits(3));
+                    LeaseGroup group =
+                            client.acquireAll(List.of(LockRequest.of("a"), LockRequest.of("b"), LockRequest.of("c")))) {
+                closing = startClosing(client);
+                time.sleep(s(3));
+                assertThat(other().tryAcquire(X)).isEmpty();
+                lease.ensureHeld();
+                permit.ensureHeld();
+                group.ensureHeld();
+            }
+            join(closing);
+            assertThat(since(0)).isLessThan(ms(3100));
+            assertThat(warnings).isEmpty();
+        });
+    }
+
+    @Test
+    void aPlainLeaseIsReleasedAtTheTimeoutAndTakesNoTimeFromListeners() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            Lease plain = client.acquire(LockRequest.of("plain"));
+            CompletableFuture<Boolean> takenWhileStopping = new CompletableFuture<>();
+            client.acquire(X).onLost(loss -> takenWhileStopping.complete(isTakenAfter(s(2))));
+            join(startClosing(client));
+            assertThat(since(0)).isBetween(s(5), ms(5200));
+            assertThat(takenWhileStopping).isCompletedWithValue(true);
+            assertThat(plain.isHeld()).isFalse();
+            assertThat(server.size()).isZero();
+        });
+    }
+
+    @Test
+    void closingStopsWaitingForAPlainLeaseWhenItsThreadEnds() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            List<Lease> kept = new CopyOnWriteArrayList<>();
+            CompletableFuture<Thread> holder = start(() -> {
+                kept.add(client.acquire(X));
+                time.sleep(ms(2005));
+                return Thread.currentThread();
+            });
+            time.sleep(s(1));
+            CompletableFuture<Boolean> closing = startClosing(client);
+            join(holder).join();
+            assertThat(closing).isNotDone();
+            join(closing);
+            assertThat(since(0)).isLessThan(ms(2100));
+            assertThat(kept).noneMatch(Lease::isHeld);
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void workThatClosingWaitsForReentersItsLock(boolean shared) throws Exception {
+        LockRequest own = (shared ? X.shared() : X).owner("job");
+        timed(() -> {
+            LockClient client = open();
+            join(client.call(own, outer -> {
+                CompletableFuture<Boolean> closing = startClosing(client);
+                time.sleep(s(1));
+                client.run(own, inner -> assertThat(inner.id()).isEqualTo(outer.id()));
+                String id = join(client.callAsync(own, inner -> CompletableFuture.completedFuture(inner.id())));
+                assertThat(id).isEqualTo(outer.id());
+                client.acquireAll(List.of(own.awaitOnClose())).close();
+                Lock view = client.asLock(own);
+                view.lock();
+                view.unlock();
+                assertThatThrownBy(() -> client.acquire(own.owner("other"))).hasMessageContaining("closed");
+                return closing;
+            }));
+            assertThatThrownBy(() -> client.acquire(own)).hasMessageContaining("closed");
+            assertThat(server.size()).isZero();
+            assertThat(warnings).isEmpty();
+        });
+    }
+
+    @Test
+    void aProviderThatBlocksWhileClosingDoesNotBlockTheClient() throws Exception {
+        provider.onClose = () -> assertThat(isTakenAfter(s(60))).isFalse();
+        timed(() -> {
+            open().close();
+            assertThat(since(0)).isLessThanOrEqualTo(ms(5500));
+            assertThat(warnings).singleElement().asString().contains("has not disconnected");
         });
     }
 }

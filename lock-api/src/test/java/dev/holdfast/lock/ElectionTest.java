@@ -260,4 +260,29 @@ class ElectionTest extends VirtualTimeTestBase {
             }
         });
     }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void releasingTheTermsLeaseStepsDown(boolean async) throws Exception {
+        timed(() -> {
+            try (LockClient a = open();
+                    LockClient b = other();
+                    Election first = a.elect(LEADER, leader("a", s(4)))) {
+                time.sleep(s(1));
+                try (Election second = b.elect(LEADER, leader("b", s(0)))) {
+                    Lease term = first.leadership().orElseThrow();
+                    assertThat(async ? join(term.releaseAsync()) : term.release())
+                            .isEqualTo(ReleaseOutcome.RELEASED);
+                    assertThat(first.leadership()).isEmpty();
+                    time.sleep(s(10));
+                    assertThat(second.leadership()).isPresent();
+                }
+                time.sleep(s(10));
+            }
+        });
+        assertThat(log)
+                .containsExactly(
+                        "a leads 1", "a stops RELEASED", "b leads 2", "b stops HELD", "a leads 3", "a stops HELD");
+        assertThat(warnings).isEmpty();
+    }
 }

@@ -135,9 +135,16 @@ class MemoryServerTest extends VirtualTimeTestBase {
     /** Short-lived clients must leave nothing on the servers that the process shares. */
     @Test
     void closedClientsUseNoMemory() {
+        // Otherwise each client starts a thread to disconnect.
+        RecordedTimers inline = new RecordedTimers(time) {
+            @Override
+            public void execute(Runnable task) {
+                task.run();
+            }
+        };
         long before = 0;
         for (int i = 0; i < 60_000; i++) {
-            LockClient.open(new MemoryLockProvider(), LockOptions.parse("memory://come-and-go"))
+            LockClient.open(new MemoryLockProvider(), LockOptions.parse("memory://come-and-go"), inline)
                     .close();
             if (i == 20_000) {
                 before = RealTimeIT.liveHeap();

@@ -26,6 +26,9 @@ public interface Hold {
      * Releases the lock if this acquisition still owns it. Any thread may repeat the call; a repeated or late release
      * must not affect another owner.
      *
+     * <p>The client reports {@link ReleaseOutcome#NOT_HELD} from the first call as a lost lease. A call that has resent its
+     * request and then finds the lock gone must therefore return {@link ReleaseOutcome#UNKNOWN}.
+     *
      * @return any outcome except {@link ReleaseOutcome#DEFERRED}, which only the client reports
      */
     ReleaseOutcome release(long deadline) throws BackendException, InterruptedException;

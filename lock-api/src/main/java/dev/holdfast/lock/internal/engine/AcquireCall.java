@@ -128,8 +128,7 @@ final class AcquireCall {
                         ? request.withLabel(config.label())
                         : request)
                 .withDefaultLeaseAtMost(connection.backend().longestLease());
-        Caller caller = new Caller(
-                complete, engine.ownerOf(request, thread), thread == null ? Caller.NO_THREAD : thread.getId(), events);
+        Caller caller = new Caller(complete, engine.ownerOf(request, thread), thread, events);
         if (request.permits() > 1) {
             operation = new PermitOperation(engine, connection.acquireContext(), caller, newRetryPolicy());
         } else {

@@ -117,7 +117,7 @@ public final class AsyncAcquirer {
                     "reentrant()", "an asynchronous call", "no thread owns such a call, so use owner()");
         }
         Runnable failAsClosed = () -> result.completeExceptionally(EngineErrors.clientClosed(engine.config()));
-        if (engine.isClosed()) {
+        if (engine.isClosedFor(request, null)) {
             failAsClosed.run();
             return;
         }

@@ -88,7 +88,11 @@ public final class Campaign {
             report(e, lease != null, interrupter.wasInterrupted());
         } finally {
             interrupter.end();
+            Lease ended = term;
             term = null;
+            if (ended != null) {
+                ended.close();
+            }
             if (lease != null) {
                 lease.close();
             }
@@ -101,8 +105,14 @@ public final class Campaign {
         if (stopped.isDone() || !lease.isHeld()) {
             engine.handleOf(lease).withhold();
         } else {
-            term = lease;
-            body.run(lease);
+            // The application steps down by releasing its own lease. The campaign's lease outlasts the body.
+            Lease nested = Lease.of(engine.handleOf(lease).nested(() -> {
+                if (!interrupter.wasInterrupted()) {
+                    interrupter.interrupt();
+                }
+            }));
+            term = nested;
+            body.run(nested);
         }
     }
 

@@ -65,6 +65,7 @@ final class DeferredReleases {
         if (!lock.claimMinimumHold() || closed) {
             return false;
         }
+        lock.markDeferred();
         deferred.add(lock);
         if (closed) {
             // close() may have missed the lock.

@@ -55,7 +55,7 @@ final class GrantAcceptor {
             throw e;
         }
         HeldLock lock = new HeldLock(config.time(), releaser, entry, attempt, grant.hold(), validity);
-        LeaseHandle handle = lock.addHandle();
+        LeaseHandle handle = lock.addHandle(attempt.caller().thread());
         List<LockAttempt> displaced = table.recordGrant(entry, attempt);
         try {
             try {

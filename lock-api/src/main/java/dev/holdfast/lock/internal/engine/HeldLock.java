@@ -25,10 +25,15 @@ import org.jspecify.annotations.Nullable;
  * lock, and asks for a repair if it fails. This class is thread-safe.
  */
 final class HeldLock extends Repairable {
+    static final LeaseLoss FOUND_BY_RELEASE =
+            new LeaseLoss(LeaseLoss.Cause.REVOKED, "the release found that this lease no longer held the lock");
+
     private enum State {
         HELD(LeaseState.HELD),
         LOST(LeaseState.LOST),
         RELEASED(LeaseState.RELEASED),
+        /** Released by its holder, whose request found that the server had dropped the lock before. */
+        LOST_BEFORE_RELEASE(LeaseState.LOST),
         /** Released by closing the client. */
         CLOSED(LeaseState.RELEASED),
         /** Lost by closing the client while a body still ran. */
@@ -71,6 +76,7 @@ final class HeldLock extends Repairable {
     private @Nullable Thread renewingThread;
 
     private volatile @Nullable Throwable renewalFailure;
+    private volatile boolean deferred;
 
     // Maintained by the RenewalSchedule.
     int scheduleIndex = RenewalSchedule.NOT_SCHEDULED;
@@ -185,6 +191,28 @@ final class HeldLock extends Repairable {
         }
     }
 
+    /**
+     * Records that the release found the lock gone, and returns whether that is a loss. It is none after a deferred
+     * release, because the lease may run out during the minimum hold time. No loss listener is called (rule S2).
+     */
+    boolean markLostBeforeRelease() {
+        return mutex.get(() -> {
+            if (state != State.RELEASED || deferred) {
+                return false;
+            }
+            state = State.LOST_BEFORE_RELEASE;
+            return true;
+        });
+    }
+
+    boolean wasLostBeforeRelease() {
+        return state == State.LOST_BEFORE_RELEASE;
+    }
+
+    void markDeferred() {
+        deferred = true;
+    }
+
     @Override
     void repair() {
         releaser.finishInBackground(this);
@@ -230,8 +258,13 @@ final class HeldLock extends Repairable {
         return isValid() && hasHandle(LeaseHandle::protectsAnotherThread);
     }
 
-    boolean protectsCurrentThread() {
-        return hasHandle(LeaseHandle::protectsCurrentThread);
+    /** Like {@link #protectsAnotherThread}, but also counts a plain lease that has no loss listener. */
+    boolean isUsedByAnotherThread() {
+        return isValid() && hasHandle(LeaseHandle::isUsedByAnotherThread);
+    }
+
+    boolean isUsedByCurrentThread() {
+        return hasHandle(LeaseHandle::isUsedByCurrentThread);
     }
 
     /** Returns whether the lock is released only after the current thread has left a body or a view. */
@@ -248,10 +281,13 @@ final class HeldLock extends Repairable {
         return isHeld() && end(protectsAnotherThread() ? State.CLOSED_UNDER_BODY : State.CLOSED, reason);
     }
 
-    LeaseHandle addHandle() {
-        LeaseHandle handle = new LeaseHandle(this);
-        mutex.run(() -> handles.add(handle));
-        return handle;
+    /** Adds the handle of a lease that this thread acquires, or that belongs to no thread. */
+    LeaseHandle addHandle(@Nullable Thread thread) {
+        return mutex.get(() -> {
+            LeaseHandle handle = new LeaseHandle(this, thread, !handles.isEmpty());
+            handles.add(handle);
+            return handle;
+        });
     }
 
     /**
@@ -259,9 +295,9 @@ final class HeldLock extends Repairable {
      * that the release of the last handle cannot come between them.
      */
     @Nullable
-    LeaseHandle reenter(Object owner) {
-        return mutex.get(
-                () -> !handles.isEmpty() && owner.equals(attempt.caller().owner()) && isValid() ? addHandle() : null);
+    LeaseHandle reenter(Object owner, @Nullable Thread thread) {
+        return mutex.get(() ->
+                !handles.isEmpty() && owner.equals(attempt.caller().owner()) && isValid() ? addHandle(thread) : null);
     }
 
     /** Removes a handle. Returns true if that ended the hold, in which case the caller must free the lock. */

@@ -24,6 +24,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeaseHandle implements LeaseSource {
     private final HeldLock lock;
+    /** The thread that acquired the lease, or null after an asynchronous call. */
+    private final @Nullable Thread acquirer;
+
+    private final boolean reentry;
     private final AtomicBoolean released = new AtomicBoolean();
     /** Whether this handle was released while other handles kept the lock, so that a later loss does not concern it. */
     private volatile boolean detached;
@@ -38,8 +42,19 @@ public final class LeaseHandle implements LeaseSource {
     @SuppressWarnings("UnusedVariable")
     private volatile @Nullable Reference<?> leakReference;
 
-    LeaseHandle(HeldLock lock) {
+    private volatile Runnable onDetach = () -> {};
+
+    LeaseHandle(HeldLock lock, @Nullable Thread acquirer, boolean reentry) {
         this.lock = lock;
+        this.acquirer = acquirer;
+        this.reentry = reentry;
+    }
+
+    /** Returns another handle on this lock. Its release runs the action, while this handle keeps the lock. */
+    LeaseHandle nested(Runnable onRelease) {
+        LeaseHandle nested = lock.addHandle(null);
+        nested.onDetach = onRelease;
+        return nested;
     }
 
     /** Returns the lock name. */
@@ -95,7 +110,7 @@ public final class LeaseHandle implements LeaseSource {
     /** Describes why the lease was lost or closed with its client, or returns the fallback if it was neither. */
     @Override
     public String lossDetail(String fallback) {
-        LeaseLoss loss = lock.loss();
+        LeaseLoss loss = lock.wasLostBeforeRelease() ? HeldLock.FOUND_BY_RELEASE : lock.loss();
         return loss == null || detached ? fallback : loss.detail();
     }
 
@@ -127,7 +142,15 @@ public final class LeaseHandle implements LeaseSource {
         if (lock.removeHandle(this)) {
             return lock.free();
         }
-        return detached ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
+        return releaseWithoutRequest();
+    }
+
+    private ReleaseOutcome releaseWithoutRequest() {
+        if (!detached) {
+            return ReleaseOutcome.NOT_HELD;
+        }
+        onDetach.run();
+        return ReleaseOutcome.RELEASED;
     }
 
     /** Ends this lease at once, and frees the lock in the background. */
@@ -136,8 +159,7 @@ public final class LeaseHandle implements LeaseSource {
         boolean first = released.compareAndSet(false, true);
         return first && lock.removeHandle(this)
                 ? lock.freeAsync()
-                : CompletableFuture.completedFuture(
-                        first && detached ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD);
+                : CompletableFuture.completedFuture(first ? releaseWithoutRequest() : ReleaseOutcome.NOT_HELD);
     }
 
     /**
@@ -153,7 +175,7 @@ public final class LeaseHandle implements LeaseSource {
         }
         return new LeaseLostException("Lock " + Labels.describe(name(), id())
                 + " was lost while the body ran, so another owner may have held it at the same time: "
-                + lossDetail("the release found that this lease no longer held the lock"));
+                + lossDetail(HeldLock.FOUND_BY_RELEASE.detail()));
     }
 
     /** Releases this lease without a request. Returns the lock if the caller must now free it, and else null. */
@@ -208,7 +230,7 @@ public final class LeaseHandle implements LeaseSource {
         return thread == null ? anywhere : (anywhere || thread.isAlive()) && !JvmShutdown.isExiting(thread);
     }
 
-    boolean protectsCurrentThread() {
+    private boolean protectsCurrentThread() {
         return bodyThread == Thread.currentThread();
     }
 
@@ -218,6 +240,25 @@ public final class LeaseHandle implements LeaseSource {
 
     boolean protectsAnotherThread() {
         return !protectsCurrentThread() && hasRunningBody();
+    }
+
+    /** Without a loss listener, nothing can stop the work of the thread that acquired this lease. */
+    boolean isUsedByAnotherThread() {
+        return protectsAnotherThread()
+                || (!hasLossListener
+                        && acquirer != null
+                        && acquirer != Thread.currentThread()
+                        && acquirer.isAlive()
+                        && !JvmShutdown.isExiting(acquirer));
+    }
+
+    boolean isUsedByCurrentThread() {
+        return protectsCurrentThread() || (!hasLossListener && acquirer == Thread.currentThread());
+    }
+
+    /** Returns whether this lease has reentered a hold that is still valid. */
+    boolean isValidReentry() {
+        return reentry && lock.isValid();
     }
 
     void markDetached() {

@@ -113,7 +113,7 @@ public final class LockEngine {
             if (credentials != null) {
                 credentials.close();
             }
-            Shutdown.disconnect(null, time);
+            Shutdown.closeClock(time);
             throw EngineErrors.translateOpen("Cannot open " + options, e);
         }
     }
@@ -155,7 +155,7 @@ public final class LockEngine {
     void beginBody(Lease lease, @Nullable Thread thread, boolean outlivesThread) {
         LeaseHandle handle = handleOf.apply(lease);
         handle.beginBody(thread, outlivesThread);
-        if (table.isClosed()) {
+        if (table.isClosed() && !handle.isValidReentry()) {
             client.views().remove(handle);
             handle.rollBack();
             throw EngineErrors.clientClosed(config);
@@ -184,8 +184,15 @@ public final class LockEngine {
 
     private @Nullable Lease acquireOrNull(RequestSpec request, long waitNanos, AcquireCall.Style style)
             throws InterruptedException {
-        requireOpen();
+        if (isClosedFor(request, Thread.currentThread())) {
+            throw EngineErrors.clientClosed(config);
+        }
         return new AcquireCall(this, request, waitNanos, style).run();
+    }
+
+    /** Returns whether a call is refused as closed. Work that closing waits for may still reenter its own locks. */
+    boolean isClosedFor(RequestSpec request, @Nullable Thread thread) {
+        return isClosed() && table.reenterable(request, ownerOf(request, thread)) == null;
     }
 
     /** Throws what an acquire would throw before its first request. A lazy client may not know its backend yet. */

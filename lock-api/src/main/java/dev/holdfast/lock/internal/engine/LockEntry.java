@@ -67,7 +67,7 @@ final class LockEntry {
         Object owner = attempt.caller().owner();
         HeldLock held = current == null ? null : current.heldLock();
         if (held != null && owner != null) {
-            LeaseHandle handle = held.reenter(owner);
+            LeaseHandle handle = held.reenter(owner, attempt.caller().thread());
             if (handle != null) {
                 return new Admission.Reentered(handle);
             }

@@ -31,11 +31,36 @@ final class LockTable {
     /** Admits a new caller whose wait ends at the deadline. */
     Admission enter(LockAttempt attempt, long deadline) {
         return mutex.get(() -> {
-            Admission known = closed ? Admission.Rejected.CLOSED : readers.admit(attempt);
+            Admission known = closed ? reenterWhileClosing(attempt.caller()) : readers.admit(attempt);
             return known != null
                     ? known
                     : entries.computeIfAbsent(attempt.name(), name -> new LockEntry(turnsPerLock))
                             .enter(attempt, deadline);
+        });
+    }
+
+    private Admission reenterWhileClosing(Caller caller) {
+        Object owner = caller.owner();
+        HeldLock own = reenterable(caller.request(), owner);
+        LeaseHandle handle = owner == null || own == null ? null : own.reenter(owner, caller.thread());
+        return handle == null ? Admission.Rejected.CLOSED : new Admission.Reentered(handle);
+    }
+
+    /** Returns the owner's valid hold that the request can reenter, or null. */
+    @Nullable
+    HeldLock reenterable(RequestSpec request, @Nullable Object owner) {
+        return mutex.get(() -> {
+            LockEntry entry = entries.get(request.name());
+            List<LockAttempt> candidates = new ArrayList<>(entry == null ? List.of() : entry.attempts());
+            if (request.shared()) {
+                candidates.addAll(readers.holding(request.name()));
+            }
+            for (LockAttempt holder : candidates) {
+                if (owner != null && owner.equals(holder.caller().owner()) && holder.holdsLock()) {
+                    return holder.heldLock();
+                }
+            }
+            return null;
         });
     }
 
@@ -223,7 +248,7 @@ final class LockTable {
     }
 
     /**
-     * Rejects new callers and ends all waits.
+     * Rejects new callers, except those that reenter a hold, and ends all waits.
      *
      * @return a future that completes when all turns have ended, or null if the table was closed already
      */

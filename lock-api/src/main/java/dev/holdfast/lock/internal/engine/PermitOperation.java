@@ -61,8 +61,8 @@ final class PermitOperation implements Operation {
             RequestSpec queue = caller.request()
                     .forQueueLock(Collections.min(
                             List.of(QUEUE_LEASE, context.backend().longestLease())));
-            Caller silent = new Caller(
-                    queue, null, Caller.NO_THREAD, context.client().listeners().silentCall());
+            Caller silent =
+                    new Caller(queue, null, null, context.client().listeners().silentCall());
             queueing = new AcquireOperation(context, silent, limits);
         }
     }
@@ -170,7 +170,7 @@ final class PermitOperation implements Operation {
         long now = time.nanoTime();
         Operation attempt = new AcquireOperation(
                 context,
-                new Caller(request, null, caller.threadId(), caller.events()),
+                new Caller(request, null, caller.thread(), caller.events()),
                 new RetryPolicy(time, Math.min(context.config().operationTimeout(), limit - now), now, 0));
         try {
             while (attempt.next() != null) {

@@ -37,7 +37,8 @@ final class Readers {
             if (lock == null) {
                 continue;
             }
-            LeaseHandle handle = owner == null ? null : lock.reenter(owner);
+            LeaseHandle handle =
+                    owner == null ? null : lock.reenter(owner, attempt.caller().thread());
             if (handle != null) {
                 return new Admission.Reentered(handle);
             }

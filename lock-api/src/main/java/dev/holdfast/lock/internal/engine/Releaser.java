@@ -169,8 +169,7 @@ final class Releaser {
                 || (loss != null && loss.cause() == LeaseLoss.Cause.SESSION_ENDED && !lock.wasClosedUnderBody());
         lock.callListeners();
         if (loss != null && !lock.wasClosedUnderBody()) {
-            log.log(System.Logger.Level.WARNING, "Lock " + lock + " was lost: " + loss.detail());
-            lock.events().lost(loss);
+            reportLoss(lock, loss);
         }
         if (!goneFromServer && tryDefer(lock)) {
             return;
@@ -265,7 +264,16 @@ final class Releaser {
                 || (outcome != ReleaseOutcome.DEFERRED && lock.attempt().mayStillTakeEffect(time.nanoTime()))) {
             cleanup.release(lock.attempt(), lock.hold());
         }
-        lock.events().released(outcome);
+        if (outcome == ReleaseOutcome.NOT_HELD && lock.markLostBeforeRelease()) {
+            reportLoss(lock, HeldLock.FOUND_BY_RELEASE);
+        } else {
+            lock.events().released(outcome);
+        }
+    }
+
+    private void reportLoss(HeldLock lock, LeaseLoss loss) {
+        log.log(System.Logger.Level.WARNING, "Lock " + lock + " was lost: " + loss.detail());
+        lock.events().lost(loss);
     }
 
     private long releaseDeadline() {

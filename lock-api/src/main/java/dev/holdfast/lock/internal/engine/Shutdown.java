@@ -13,15 +13,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Predicate;
 
 /**
- * Closes an engine within the close timeout (rule C2): ends waits, waits for running bodies, tells the remaining
+ * Closes an engine within the close timeout (rule C2): ends waits, waits for running work, tells the remaining
  * holders, frees their locks, completes futures, flushes listeners and disconnects.
  */
 final class Shutdown {
     /** The time for telling holders and freeing locks after bodies have used up the close timeout. */
     private static final long GRACE = Duration.ofMillis(200).toNanos();
+
+    /** The time that a backend gets beyond the deadline, which leaves a margin to the 500 ms of rule C2. */
+    private static final long DISCONNECT_TIME = Duration.ofMillis(450).toNanos();
 
     private static final long BODY_POLL_INTERVAL = Duration.ofMillis(10).toNanos();
     private static final LeaseLoss CLIENT_CLOSED =
@@ -67,11 +70,13 @@ final class Shutdown {
         interrupted = Thread.interrupted();
         try {
             client.limiter().wakeAll();
-            awaitBodies();
-            List<HeldLock> locks = endHolds();
-            tellHolders(locks);
-            locks.addAll(releaser.endDeferrals());
-            free(locks);
+            awaitHolders(HeldLock::protectsAnotherThread, timeoutAt);
+            if (!Deadlines.hasPassed(time, timeoutAt)) {
+                // Loss listeners need time to stop their work, so they are called before the wait for plain leases.
+                endAndFree(lock -> !lock.isUsedByAnotherThread());
+                awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt);
+            }
+            endAndFree(lock -> true);
             if (await(turnsEnded, deadline)) {
                 await(cleanup.finish(), deadline);
             }
@@ -82,7 +87,7 @@ final class Shutdown {
         } finally {
             client.loop().close();
             cleanup.close();
-            disconnect(backend, time);
+            disconnect();
             finished.complete(null);
             if (interrupted) {
                 Thread.currentThread().interrupt();
@@ -94,29 +99,36 @@ final class Shutdown {
     private void awaitFirstCall() {
         if (!finished.isDone()
                 && JvmShutdown.isInProgress()
-                && client.table().openLocks().stream().noneMatch(HeldLock::protectsCurrentThread)
+                && client.table().openLocks().stream().noneMatch(HeldLock::isUsedByCurrentThread)
                 && Waits.awaitUninterruptibly(time, finished, time.nanoTime() + config.closeTimeout() + GRACE)) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** Waits, while renewals continue, until no other thread runs a body. A body ends by releasing, losing or dying. */
-    private void awaitBodies() {
+    /** Waits, while renewals continue, until no lock is in use. Its use ends with a release, a loss or a thread's death. */
+    private void awaitHolders(Predicate<HeldLock> inUse, long timeoutAt) {
         boolean waited = false;
         for (HeldLock lock : client.table().openLocks()) {
-            waited |= awaitWhile(lock::protectsAnotherThread, deadline);
+            waited |= awaitWhile(() -> inUse.test(lock), timeoutAt);
         }
         if (waited) {
-            deadline = Deadlines.later(deadline, time.nanoTime() + GRACE);
+            deadline = Deadlines.later(deadline, Deadlines.earlier(time.nanoTime(), timeoutAt) + GRACE);
         }
     }
 
-    /** Ends the remaining holds, with one warning. Returns the locks, those of running bodies first. */
-    private List<HeldLock> endHolds() {
+    private void endAndFree(Predicate<HeldLock> selected) {
+        List<HeldLock> locks = endHolds(selected);
+        tellHolders(locks);
+        locks.addAll(releaser.endDeferrals());
+        free(locks);
+    }
+
+    /** Ends the selected holds, with one warning. Returns the locks, those of running bodies first. */
+    private List<HeldLock> endHolds(Predicate<HeldLock> selected) {
         List<HeldLock> ended = new ArrayList<>();
         List<HeldLock> others = new ArrayList<>();
         for (HeldLock lock : client.table().openLocks()) {
-            if (lock.markClosed(CLIENT_CLOSED)) {
+            if (selected.test(lock) && lock.markClosed(CLIENT_CLOSED)) {
                 (lock.wasClosedUnderBody() ? ended : others).add(lock);
             }
         }
@@ -195,7 +207,7 @@ final class Shutdown {
         interrupted |= Waits.awaitUninterruptibly(time, client.listeners().whenCallsEnded(), deadline);
         interrupted |= Waits.awaitUninterruptibly(time, client.listeners().whenDelivered(), deadline);
         client.loop().close();
-        disconnect(null, time);
+        closeClock(time);
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
@@ -205,11 +217,30 @@ final class Shutdown {
         return closingThreadId == Thread.currentThread().getId();
     }
 
-    /** Closes the backend, if there is one, and the system clock. A time source from the application stays open. */
-    static void disconnect(@Nullable LockBackend backend, TimeSource time) {
-        if (backend != null) {
-            EngineErrors.logIfThrown("Closing the backend", backend::close);
+    /** Closes the backend on another thread, because a provider's {@code close()} can block. */
+    private void disconnect() {
+        CompletableFuture<Void> disconnected = new CompletableFuture<>();
+        Runnable task = () -> {
+            try {
+                EngineErrors.logIfThrown("Closing the backend", backend::close);
+                closeClock(time);
+            } finally {
+                disconnected.complete(null);
+            }
+        };
+        try {
+            time.execute(task);
+        } catch (RuntimeException | Error noThread) {
+            task.run();
         }
+        if (!await(disconnected, Deadlines.later(deadline, time.nanoTime()) + DISCONNECT_TIME)) {
+            Log.runAndLogFailure(() -> Log.warnDuringShutdown("The provider has not disconnected from "
+                    + config.options() + " within the close timeout, and continues in the background"));
+        }
+    }
+
+    /** Closes the system clock. A time source from the application stays open. */
+    static void closeClock(TimeSource time) {
         if (time instanceof SystemTime system) {
             system.close();
         }

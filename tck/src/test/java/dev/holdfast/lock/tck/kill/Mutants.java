@@ -108,9 +108,9 @@ final class Mutants {
                 Mutant.of(
                         "sends a request to release an inner lease",
                         "internal/engine/LeaseHandle.java",
-                        "return detached ?",
+                        "onDetach.run();",
                         "try { if (detached) { lock.hold().check(lock.validity().validUntil()); } } catch"
-                                + " (Exception e) { return ReleaseOutcome.UNKNOWN; } return detached ?",
+                                + " (Exception e) { return ReleaseOutcome.UNKNOWN; } onDetach.run();",
                         "without a server",
                         "O1_nestingAsksNoServer"),
                 Mutant.of(
@@ -339,8 +339,8 @@ final class Mutants {
                 Mutant.of(
                         "reports busy after close",
                         "internal/engine/LockEngine.java",
-                        "requireOpen(); return new AcquireCall(",
-                        "if (table.isClosed()) { return null; } return new AcquireCall(",
+                        "throw EngineErrors.clientClosed(config); } return new AcquireCall(",
+                        "return null; } return new AcquireCall(",
                         "a closed client answered",
                         "C4_closedClientRefusesEveryCall"),
                 Mutant.of(

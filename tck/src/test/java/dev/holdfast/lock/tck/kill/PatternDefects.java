@@ -159,9 +159,9 @@ final class PatternDefects {
                 Mutant.of(
                         "begins a term beside the previous body",
                         CAMPAIGN,
-                        "body.run(lease);",
+                        "body.run(nested);",
                         "Interrupter inner = new Interrupter(time);"
-                                + " time.execute(() -> { inner.begin(); try { body.run(lease); } catch (Exception e) {} });"
+                                + " time.execute(() -> { inner.begin(); try { body.run(nested); } catch (Exception e) {} });"
                                 + " try { time.await(new CompletableFuture<>(), time.nanoTime() + RequestSpec.UNLIMITED); }"
                                 + " finally { inner.interrupt(); }",
                         "the number of A's terms",

@@ -173,7 +173,7 @@ final class SharedDefects {
                 Mutant.of(
                         "sends a nested read to the server",
                         READERS,
-                        "owner == null ? null : lock.reenter(owner)",
+                        "owner == null ? null : lock.reenter(owner, attempt.caller().thread())",
                         "null",
                         "did not reenter it",
                         "H5_nestedReadsLeaveNoRenewal"),

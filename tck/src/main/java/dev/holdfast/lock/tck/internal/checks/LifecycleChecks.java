@@ -89,7 +89,10 @@ public interface LifecycleChecks {
         TestClient a =
                 ctx.newClient("close-timeout=600ms", "operation-timeout=5s").warmUp();
         for (String x : ctx.newLockNames(40)) {
-            assertTrue(a.assertAcquires(ctx.requestWithDefaultLease(x)).isHeld(), "not held: %s", x);
+            Lease lease = a.assertAcquires(ctx.requestWithDefaultLease(x));
+            assertTrue(lease.isHeld(), "not held: %s", x);
+            // With a listener, closing waits for the servers instead of this thread.
+            lease.onLost(loss -> {});
         }
         a.partition();
         long from = ctx.now();
