@@ -1,6 +1,6 @@
 package dev.holdfast.lock;
 
-import dev.holdfast.lock.internal.engine.Campaign;
+import dev.holdfast.lock.internal.engine.pattern.Campaign;
 import java.util.Optional;
 
 /** A candidate that campaigns for leadership until it is closed. See {@link LockClient#elect}. Thread-safe. */

@@ -3,7 +3,7 @@ package dev.holdfast.lock;
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Labels;
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.internal.engine.LeaseHandle;
+import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.spi.LeaseSource;
 import java.lang.ref.Reference;
 import java.time.Duration;

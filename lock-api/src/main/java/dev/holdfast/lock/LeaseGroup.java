@@ -1,7 +1,7 @@
 package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.internal.engine.GroupAcquirer;
+import dev.holdfast.lock.internal.engine.pattern.GroupAcquirer;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;

@@ -2,10 +2,10 @@ package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.SystemTime;
-import dev.holdfast.lock.internal.engine.AsyncAcquirer;
-import dev.holdfast.lock.internal.engine.Campaign;
-import dev.holdfast.lock.internal.engine.GroupAcquirer;
 import dev.holdfast.lock.internal.engine.LockEngine;
+import dev.holdfast.lock.internal.engine.pattern.AsyncAcquirer;
+import dev.holdfast.lock.internal.engine.pattern.Campaign;
+import dev.holdfast.lock.internal.engine.pattern.GroupAcquirer;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
 import java.time.Duration;

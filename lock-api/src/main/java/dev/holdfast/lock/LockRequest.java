@@ -3,7 +3,7 @@ package dev.holdfast.lock;
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Labels;
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.internal.engine.RequestSpec;
+import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;

@@ -6,8 +6,19 @@ import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.internal.engine.Operation.Pause;
-import dev.holdfast.lock.internal.engine.Operation.Step;
+import dev.holdfast.lock.internal.engine.acquire.AcquireOperation;
+import dev.holdfast.lock.internal.engine.acquire.Operation;
+import dev.holdfast.lock.internal.engine.acquire.Operation.Pause;
+import dev.holdfast.lock.internal.engine.acquire.Operation.Step;
+import dev.holdfast.lock.internal.engine.acquire.PermitOperation;
+import dev.holdfast.lock.internal.engine.request.Caller;
+import dev.holdfast.lock.internal.engine.request.EngineConfig;
+import dev.holdfast.lock.internal.engine.request.EngineErrors;
+import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.internal.engine.request.RetryPolicy;
+import dev.holdfast.lock.internal.engine.state.ClientState;
+import dev.holdfast.lock.internal.engine.state.LeaseHandle;
+import dev.holdfast.lock.internal.engine.state.ViewHolds;
 import dev.holdfast.lock.internal.event.EventSequencer;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.util.concurrent.CompletableFuture;
@@ -18,13 +29,13 @@ import org.jspecify.annotations.Nullable;
  * keeps out of a {@code Lock} view that another thread has not left, and reports a failure to the listeners. Its
  * steps are those of an {@link Operation}.
  */
-final class AcquireCall {
+public final class AcquireCall {
     /** How the application called. */
-    enum Style {
+    public enum Style {
         BLOCKING,
         VIEW,
         ASYNC,
-        /** A {@link GroupRound}'s attempt, which runs asynchronously for a blocked thread and reports no failure. */
+        /** A {@code GroupRound}'s attempt, which runs asynchronously for a blocked thread and reports no failure. */
         GROUP_ROUND
     }
 
@@ -48,7 +59,7 @@ final class AcquireCall {
     private boolean done;
 
     /** Starts the wait, without blocking. The call must be {@linkplain #finish finished}. */
-    AcquireCall(LockEngine engine, RequestSpec request, long waitNanos, Style style) {
+    public AcquireCall(LockEngine engine, RequestSpec request, long waitNanos, Style style) {
         this.engine = engine;
         this.config = engine.config();
         this.client = engine.client();
@@ -60,11 +71,11 @@ final class AcquireCall {
         this.events = client.listeners().beginCall(request.name());
     }
 
-    String name() {
+    public String name() {
         return request.name();
     }
 
-    RetryPolicy newRetryPolicy() {
+    public RetryPolicy newRetryPolicy() {
         return new RetryPolicy(config.time(), config.operationTimeout(), startedAt, waitNanos);
     }
 
@@ -89,16 +100,14 @@ final class AcquireCall {
     }
 
     /** Returns the kind of the next step. The first step also blocks until a lazy client has connected. */
-    @Nullable
-    Step next() {
+    public @Nullable Step next() {
         if (done) {
             return null;
         }
         return operation == null || inside != null ? Step.LOCAL : operation.next();
     }
 
-    @Nullable
-    Pause step() throws InterruptedException {
+    public @Nullable Pause step() throws InterruptedException {
         if (operation == null) {
             return begin();
         }
@@ -130,7 +139,8 @@ final class AcquireCall {
                 .withDefaultLeaseAtMost(connection.backend().longestLease());
         Caller caller = new Caller(complete, engine.ownerOf(request, thread), thread, events);
         if (request.permits() > 1) {
-            operation = new PermitOperation(engine, connection.acquireContext(), caller, newRetryPolicy());
+            operation = new PermitOperation(
+                    connection.acquireContext(), caller, newRetryPolicy(), engine::handleOf, engine.whenClosed());
         } else {
             operation = new AcquireOperation(connection.acquireContext(), caller, newRetryPolicy());
             inside = inside != null ? inside : client.views().staleHolder(request.name(), request.shared());
@@ -180,22 +190,20 @@ final class AcquireCall {
         done = true;
     }
 
-    @Nullable
-    Lease lease() {
+    public @Nullable Lease lease() {
         return lease;
     }
 
-    boolean wasBusy() {
+    public boolean wasBusy() {
         return operation != null && operation.wasBusy();
     }
 
-    boolean leaveLocally() {
+    public boolean leaveLocally() {
         return operation == null || operation.leaveLocally();
     }
 
     /** Gives back everything except the lease, and tells the listeners. Returns the exception for the caller, if any. */
-    @Nullable
-    Throwable finish(@Nullable Throwable failure) {
+    public @Nullable Throwable finish(@Nullable Throwable failure) {
         try {
             if (operation != null) {
                 operation.end();

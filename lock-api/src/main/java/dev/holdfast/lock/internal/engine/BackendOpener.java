@@ -7,6 +7,9 @@ import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.internal.config.Requirements;
+import dev.holdfast.lock.internal.engine.request.EngineConfig;
+import dev.holdfast.lock.internal.engine.request.EngineErrors;
+import dev.holdfast.lock.internal.engine.request.Shortfall;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockBackend.Observed;
@@ -30,15 +33,6 @@ record BackendOpener(
         List<Require> advisory,
         @Nullable CredentialsRefresher credentials,
         OptionFiles files) {
-    /** The servers do not meet the requirements. A lazy client reports this as a refusal. */
-    static final class Shortfall extends RuntimeException {
-        private static final long serialVersionUID = 1L;
-
-        Shortfall(LockConfigurationException explanation) {
-            super(explanation.getMessage(), explanation);
-        }
-    }
-
     /** Opens the backend. A failure leaves nothing open. */
     OpenBackend open(BiFunction<LockBackend, Observed, OpenBackend> wiring) throws BackendException {
         LockOptions options = optionsWithAllRequirements();

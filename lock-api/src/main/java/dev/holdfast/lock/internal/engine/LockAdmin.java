@@ -2,6 +2,9 @@ package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.internal.Names;
+import dev.holdfast.lock.internal.engine.request.EngineConfig;
+import dev.holdfast.lock.internal.engine.request.EngineErrors;
+import dev.holdfast.lock.internal.engine.state.LockTable;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;

@@ -18,6 +18,12 @@ import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.internal.config.Requirements;
 import dev.holdfast.lock.internal.config.SpiLevel;
+import dev.holdfast.lock.internal.engine.request.EngineConfig;
+import dev.holdfast.lock.internal.engine.request.EngineErrors;
+import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.internal.engine.state.ClientState;
+import dev.holdfast.lock.internal.engine.state.LeaseHandle;
+import dev.holdfast.lock.internal.engine.state.LockTable;
 import dev.holdfast.lock.internal.event.ListenerRegistry;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
@@ -36,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The entry point for the public client. It owns the state that exists before the backend is open. Thread-safe. */
 public final class LockEngine {
-    static final long DEFAULT_WAIT = Duration.ofSeconds(10).toNanos();
+    public static final long DEFAULT_WAIT = Duration.ofSeconds(10).toNanos();
 
     private final EngineConfig config;
     private final ClientState client;
@@ -48,6 +54,7 @@ public final class LockEngine {
 
     private LockEngine(
             BackendOpener opener, Function<LeaseHandle, Lease> leaseFactory, Function<Lease, LeaseHandle> handleOf) {
+        RecoveryClasses.initialize();
         this.handleOf = handleOf;
         config = opener.config();
         client = ClientState.create(config.time());
@@ -191,12 +198,12 @@ public final class LockEngine {
     }
 
     /** Returns whether a call is refused as closed. Work that closing waits for may still reenter its own locks. */
-    boolean isClosedFor(RequestSpec request, @Nullable Thread thread) {
+    public boolean isClosedFor(RequestSpec request, @Nullable Thread thread) {
         return isClosed() && table.reenterable(request, ownerOf(request, thread)) == null;
     }
 
     /** Throws what an acquire would throw before its first request. A lazy client may not know its backend yet. */
-    void validate(RequestSpec request) {
+    public void validate(RequestSpec request) {
         requireOpen();
         request.requireConsistent();
         OpenBackend connection = connector.current();
@@ -219,7 +226,7 @@ public final class LockEngine {
     }
 
     /** Throws if the request is exclusive and its caller, which is the current thread, holds the lock shared. */
-    void requireNoUpgrade(RequestSpec request) {
+    public void requireNoUpgrade(RequestSpec request) {
         if (!request.shared()) {
             table.requireNoUpgrade(request.name(), ownerOf(request, Thread.currentThread()));
         }
@@ -243,15 +250,15 @@ public final class LockEngine {
     }
 
     /** Returns a future that completes when the client begins to close. */
-    CompletableFuture<Void> whenClosed() {
+    public CompletableFuture<Void> whenClosed() {
         return connector.whenClosed();
     }
 
-    boolean isClosed() {
+    public boolean isClosed() {
         return whenClosed().isDone();
     }
 
-    boolean isConnected() {
+    public boolean isConnected() {
         return connector.current() != null;
     }
 
@@ -285,7 +292,7 @@ public final class LockEngine {
     }
 
     /** Releases leases concurrently, and returns by the deadline. The rest is left to the background cleanup. */
-    void releaseAll(List<Lease> leases, long deadline) {
+    public void releaseAll(List<Lease> leases, long deadline) {
         OpenBackend connection = connector.current();
         try {
             if (connection != null) {
@@ -309,15 +316,15 @@ public final class LockEngine {
         }
     }
 
-    ClientState client() {
+    public ClientState client() {
         return client;
     }
 
-    EngineConfig config() {
+    public EngineConfig config() {
         return config;
     }
 
-    LeaseHandle handleOf(Lease lease) {
+    public LeaseHandle handleOf(Lease lease) {
         return handleOf.apply(lease);
     }
 

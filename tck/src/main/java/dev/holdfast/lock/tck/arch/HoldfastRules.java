@@ -172,11 +172,13 @@ public final class HoldfastRules {
                 .because("internal classes may change at any time");
     }
 
-    /** Forbids public classes that are open to extension. */
+    /** Forbids public classes that are open to extension, except in the packages that lock-api does not export. */
     public static ArchRule publicTypesAreClosed() {
         return classes()
                 .that()
                 .arePublic()
+                .and()
+                .resideOutsideOfPackage("dev.holdfast.lock.internal..")
                 .should(satisfy(
                         "be final, sealed, a record, an enum, an interface or an exception",
                         c -> c.isInterface()

@@ -11,6 +11,8 @@ import dev.holdfast.lock.GuaranteeTable;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import java.util.Arrays;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Dependencies inside lock-api point one way: from the facade to the engine, and from there to the utilities. */
@@ -37,11 +39,27 @@ class LockApiLayeringTest {
     void onlyTheFacadeUsesTheEngine() {
         noClasses()
                 .that()
-                .resideOutsideOfPackages("dev.holdfast.lock", INTERNAL + ".engine")
+                .resideOutsideOfPackages("dev.holdfast.lock", INTERNAL + ".engine..")
                 .should()
                 .dependOnClassesThat()
-                .resideInAPackage(INTERNAL + ".engine")
+                .resideInAPackage(INTERNAL + ".engine..")
                 .check(CLASSES);
+    }
+
+    @Test
+    void eachLayerOfTheEngineUsesOnlyThoseBelowIt() {
+        String[] layers = Stream.of(".pattern", "", ".acquire", ".upkeep", ".state", ".task", ".request")
+                .map(layer -> INTERNAL + ".engine" + layer)
+                .toArray(String[]::new);
+        for (int i = 1; i < layers.length; i++) {
+            noClasses()
+                    .that()
+                    .resideInAPackage(layers[i])
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAnyPackage(Arrays.copyOf(layers, i))
+                    .check(CLASSES);
+        }
     }
 
     @Test

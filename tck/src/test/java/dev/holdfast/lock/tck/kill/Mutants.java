@@ -17,7 +17,7 @@ final class Mutants {
                         "D6_unmetRequirementIsRefusedAtOpening"),
                 Mutant.of(
                         "cleans up on four threads",
-                        "internal/engine/CleanupRetrier.java",
+                        "internal/engine/upkeep/CleanupRetrier.java",
                         "(time, AcquireLimiter.LIMIT)",
                         "(time, 4)",
                         "had left",
@@ -38,7 +38,7 @@ final class Mutants {
                         "W3_negativeWaitIsRefused"),
                 Mutant.of(
                         "cuts the first request of a short wait off",
-                        "internal/engine/RetryPolicy.java",
+                        "internal/engine/request/RetryPolicy.java",
                         "waitNanos < SHORT_WAIT",
                         "waitNanos == 0",
                         "failed on a free lock",
@@ -81,7 +81,7 @@ final class Mutants {
                         "O7_selfDeadlockExplainsItself"),
                 Mutant.of(
                         "reenters without being requested to",
-                        "internal/engine/RequestSpec.java",
+                        "internal/engine/request/RequestSpec.java",
                         "if (!reentrant) { return null; }",
                         "",
                         "the same client, and the same thread, holds it without reentrancy",
@@ -91,7 +91,7 @@ final class Mutants {
                         "O7_selfDeadlockExplainsItself"),
                 Mutant.of(
                         "lets any owner reenter",
-                        "internal/engine/HeldLock.java",
+                        "internal/engine/state/HeldLock.java",
                         "owner.equals(attempt.caller().owner()) &&",
                         "",
                         "another thread of the same client holds it",
@@ -107,7 +107,7 @@ final class Mutants {
                         .onMinimalBackend(),
                 Mutant.of(
                         "sends a request to release an inner lease",
-                        "internal/engine/LeaseHandle.java",
+                        "internal/engine/state/LeaseHandle.java",
                         "onDetach.run();",
                         "try { if (detached) { lock.hold().check(lock.validity().validUntil()); } } catch"
                                 + " (Exception e) { return ReleaseOutcome.UNKNOWN; } onDetach.run();",
@@ -115,14 +115,14 @@ final class Mutants {
                         "O1_nestingAsksNoServer"),
                 Mutant.of(
                         "counts a repeated release of one lease",
-                        "internal/engine/LeaseHandle.java",
+                        "internal/engine/state/LeaseHandle.java",
                         "if (!released.compareAndSet(false, true)) {",
                         "if (released.getAndSet(true) && !detached) {",
                         "",
                         "O2_lastReleaseFrees"),
                 Mutant.of(
                         "reuses one owner ID",
-                        "internal/engine/OwnerIds.java",
+                        "internal/engine/request/OwnerIds.java",
                         "Long.toString(serialNumber, Character.MAX_RADIX);",
                         "1;",
                         "was used before",
@@ -133,7 +133,7 @@ final class Mutants {
                         "E1_contendersWhoAskAtOnceAreGrantedOneByOne"),
                 Mutant.of(
                         "makes no allowance for clock drift",
-                        "internal/engine/LeaseValidity.java",
+                        "internal/engine/state/LeaseValidity.java",
                         "return confirmedAt + nanos - nanos / 100 - 2_000_000;",
                         "return confirmedAt + nanos;",
                         "must be deducted for clock drift",
@@ -142,7 +142,7 @@ final class Mutants {
                         "L3_renewedPromiseCountsFromBeforeTheRenewal"),
                 Mutant.of(
                         "ignores the maximum hold time",
-                        "internal/engine/LeaseValidity.java",
+                        "internal/engine/state/LeaseValidity.java",
                         "now + request.maxHoldNanos();",
                         "now + RequestSpec.UNLIMITED;",
                         "A's lease is lost by maxHold",
@@ -171,7 +171,7 @@ final class Mutants {
                         "S7_lateListenerIsToldToo"),
                 Mutant.of(
                         "does not release an expired lock",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "if (mustRelease) {",
                         "if (mustRelease && loss == null) {",
                         "for the rest of its",
@@ -179,7 +179,7 @@ final class Mutants {
                         "L7_maxHoldEndsARenewedLease"),
                 Mutant.of(
                         "keeps its local turn after a loss",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "lock.hold()); } table.leave(lock); }",
                         "lock.hold()); } }",
                         "its earlier lease has ended",
@@ -199,7 +199,7 @@ final class Mutants {
                         "R2_repeatedReleaseChangesNothing"),
                 Mutant.of(
                         "clears the interrupt flag on release",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "if (interrupted) { Thread.currentThread().interrupt(); }",
                         "",
                         "cleared the thread's interrupt flag",
@@ -207,14 +207,14 @@ final class Mutants {
                         "R5_interruptDuringAReleaseDoesNotStopIt"),
                 Mutant.of(
                         "trusts the response to a repeated release",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "if (repeated && outcome == ReleaseOutcome.NOT_HELD) {",
                         "if (false) {",
                         "and the outcome is NOT_HELD",
                         "R5_interruptDuringAReleaseDoesNotStopIt"),
                 Mutant.of(
                         "lets only the acquiring thread release",
-                        "internal/engine/LeaseHandle.java",
+                        "internal/engine/state/LeaseHandle.java",
                         "public ReleaseOutcome release() {",
                         "public ReleaseOutcome release() { if (!lock.attempt().caller().isCurrentThread()) {"
                                 + " return ReleaseOutcome.NOT_HELD; }",
@@ -239,21 +239,21 @@ final class Mutants {
                         "X3_interruptedRequestHoldsNothing"),
                 Mutant.of(
                         "accepts a token that went back",
-                        "internal/engine/TokenValidator.java",
+                        "internal/engine/upkeep/TokenValidator.java",
                         "token <= floor &&",
                         "token < 0 &&",
                         "which has seen token",
                         "F5_lostDataIsRefusedAndTheGrantGivenBack"),
                 Mutant.of(
                         "keeps the grant that it refuses",
-                        "internal/engine/GrantAcceptor.java",
+                        "internal/engine/acquire/GrantAcceptor.java",
                         "cleanup.release(attempt, grant.hold());",
                         "",
                         "was rejected and must be released",
                         "F5_lostDataIsRefusedAndTheGrantGivenBack"),
                 Mutant.of(
                         "reports a loss twice",
-                        "internal/engine/LeaseHandle.java",
+                        "internal/engine/state/LeaseHandle.java",
                         "listener.accept(reason);",
                         "listener.accept(reason); listener.accept(reason);",
                         "how often the first listener was called should be 1",
@@ -265,7 +265,7 @@ final class Mutants {
                         "S7_lateListenerIsToldToo"),
                 Mutant.of(
                         "reports a release as a loss",
-                        "internal/engine/HeldLock.java",
+                        "internal/engine/state/HeldLock.java",
                         "ReleaseOutcome free() {",
                         "ReleaseOutcome free() { loss = new LeaseLoss(LeaseLoss.Cause.EXPIRED, \"released\");"
                                 + " callListeners();",
@@ -273,7 +273,7 @@ final class Mutants {
                         "S2_nobodyIsToldOfARelease"),
                 Mutant.of(
                         "reports a loss too late",
-                        "internal/engine/HeldLock.java",
+                        "internal/engine/state/HeldLock.java",
                         "all.call(reason);",
                         "time.schedule(() -> all.call(reason), time.nanoTime() + 400_000_000);",
                         "A is notified of a loss",
@@ -288,14 +288,14 @@ final class Mutants {
                         "S6_slowAndFailingListenersDelayNothing"),
                 Mutant.of(
                         "calls loss listeners one at a time",
-                        "internal/engine/LossListeners.java",
+                        "internal/engine/state/LossListeners.java",
                         "time.execute(task);",
                         "dev.holdfast.lock.tck.kill.SerialExecutor.on(time).execute(task);",
                         "a loss is reported while other listeners are slow",
                         "S6_slowAndFailingListenersDelayNothing"),
                 Mutant.of(
                         "ignores a listener added after the loss",
-                        "internal/engine/HeldLock.java",
+                        "internal/engine/state/HeldLock.java",
                         "Consumer<LeaseLoss> action) {",
                         "Consumer<LeaseLoss> action) { if (state == State.LOST) { return; }",
                         "a listener added after the loss is called",
@@ -303,7 +303,7 @@ final class Mutants {
                         "L2_heldEndsInTimeWithoutServers"),
                 Mutant.of(
                         "reports the whole lease as remaining",
-                        "internal/engine/HeldLock.java",
+                        "internal/engine/state/HeldLock.java",
                         "return Duration.ofNanos(Math.max(0, validity.validUntil() - time.nanoTime()));",
                         "return attempt.lease();",
                         "",
@@ -352,7 +352,7 @@ final class Mutants {
                         "L10_checkpointAsksForWhatIsLeftAndNoServer"),
                 Mutant.of(
                         "ignores the minimum hold time",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "return !tryDefer(lock);",
                         "return true;",
                         "an early release should be DEFERRED",
@@ -361,7 +361,7 @@ final class Mutants {
                         "L11_minimumHoldIsKeptAfterEarlierLocks"),
                 Mutant.of(
                         "halves the minimum hold time",
-                        "internal/engine/HeldLock.java",
+                        "internal/engine/state/HeldLock.java",
                         "time.nanoTime() + attempt.caller().request().minimumHoldNanos();",
                         "time.nanoTime() + attempt.caller().request().minimumHoldNanos() / 2;",
                         "the next was granted",
@@ -370,14 +370,14 @@ final class Mutants {
                         "L12_closingDoesNotShortenTheLeastTime"),
                 Mutant.of(
                         "never completes a deferred release",
-                        "internal/engine/DeferredReleases.java",
+                        "internal/engine/upkeep/DeferredReleases.java",
                         "executor.execute(() -> step(lock))",
                         "{ }",
                         "although its minimum hold time has passed",
                         "L11_nameStaysTakenForItsLeastTime"),
                 Mutant.of(
                         "cuts the minimum hold time short on close",
-                        "internal/engine/DeferredReleases.java",
+                        "internal/engine/upkeep/DeferredReleases.java",
                         "if (!hasMinimum && !hasBody) {",
                         "if (!hasBody) {",
                         "B was granted",
@@ -414,21 +414,21 @@ final class Mutants {
                         "S6_slowListenersOfTheClientDelayNothing"),
                 Mutant.of(
                         "publishes no release event",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "lock.events().released(outcome);",
                         "",
                         "should be [failed BUSY, contended,",
                         "S8_listenersHearEachStoryInOrderAndItsEndOnce"),
                 Mutant.of(
                         "publishes no loss event",
-                        "internal/engine/Releaser.java",
+                        "internal/engine/upkeep/Releaser.java",
                         "lock.events().lost(loss);",
                         "",
                         "A is notified of a loss",
                         "S8_listenersHearEachStoryInOrderAndItsEndOnce"),
                 Mutant.of(
                         "keeps the entries of idle locks",
-                        "internal/engine/LockTable.java",
+                        "internal/engine/state/LockTable.java",
                         "entries.remove(attempt.name(), entry);",
                         "",
                         "the heap has grown",

@@ -8,9 +8,9 @@ import java.util.List;
 
 /** The saboteurs and mutants with a defect in labels, permits, asynchronous calls or elections. */
 final class PatternDefects {
-    private static final String PERMITS = "internal/engine/PermitOperation.java";
-    private static final String ASYNC = "internal/engine/AsyncAcquirer.java";
-    private static final String CAMPAIGN = "internal/engine/Campaign.java";
+    private static final String PERMITS = "internal/engine/acquire/PermitOperation.java";
+    private static final String ASYNC = "internal/engine/pattern/AsyncAcquirer.java";
+    private static final String CAMPAIGN = "internal/engine/pattern/Campaign.java";
 
     private PatternDefects() {}
 
@@ -54,7 +54,7 @@ final class PatternDefects {
         return List.of(
                 Mutant.of(
                         "leaves the label out of the owner ID",
-                        "internal/engine/OwnerIds.java",
+                        "internal/engine/request/OwnerIds.java",
                         "label.isEmpty() ?",
                         "true ?",
                         "lacks the label",
@@ -68,7 +68,7 @@ final class PatternDefects {
                         "K1_noMoreLeasesThanPermits"),
                 Mutant.of(
                         "keeps permit 0 apart from the plain lock",
-                        "internal/engine/RequestSpec.java",
+                        "internal/engine/request/RequestSpec.java",
                         "number == 0 ? name :",
                         "false ? name :",
                         "although all 3 permits are held",

@@ -14,7 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Saboteurs and mutants whose defect shows only when a lock has readers. */
 final class SharedDefects {
     private static final String TABLE = "memory/MemoryLockTable.java";
-    private static final String READERS = "internal/engine/Readers.java";
+    private static final String READERS = "internal/engine/state/Readers.java";
     private static final String EXCLUSION = "H1_readersAndWritersExcludeEachOther";
     private static final String ADMITS_READER = "(owner.shared() && isShared(owner.name()))";
     private static final String RESPECTS_QUEUE = "if (admits(owner) && !queues.containsKey(name)) {";
@@ -65,14 +65,14 @@ final class SharedDefects {
                         EXCLUSION),
                 Mutant.of(
                         "gives a writer a reader's queue position",
-                        "internal/engine/LockAttempt.java",
+                        "internal/engine/state/LockAttempt.java",
                         "&& shared() == other.shared()",
                         "",
                         "two holders",
                         "H1_writerInheritsNoPositionFromAReader"),
                 Mutant.of(
                         "lets a reader reenter the write view",
-                        "internal/engine/ViewHolds.java",
+                        "internal/engine/state/ViewHolds.java",
                         "if (!shared && holder.handle.isShared()) {",
                         "if (false) {",
                         "a thread in the read view asked to write, and got true",
@@ -165,7 +165,7 @@ final class SharedDefects {
                         "H5_upgradeFailsAtOnce"),
                 Mutant.of(
                         "lets a read inside a write contend",
-                        "internal/engine/LockEntry.java",
+                        "internal/engine/state/LockEntry.java",
                         "if (held != null && owner != null) {",
                         "if (held != null && owner != null && !attempt.shared()) {",
                         "the result was busy",

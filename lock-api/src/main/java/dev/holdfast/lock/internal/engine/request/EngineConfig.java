@@ -1,0 +1,28 @@
+package dev.holdfast.lock.internal.engine.request;
+
+import dev.holdfast.lock.LockGuarantees;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.internal.config.Requirements;
+import dev.holdfast.lock.spi.TimeSource;
+
+/**
+ * The settings of one client, fixed when it is opened. Timeouts are in nanoseconds.
+ *
+ * @param options the options; their {@code toString()} hides secrets and identifies the client in messages
+ * @param declared the guarantees that the provider declares
+ * @param requirements the guarantees that the servers must offer
+ * @param label the default label of holders, or empty
+ */
+public record EngineConfig(
+        LockOptions options,
+        LockGuarantees declared,
+        Requirements requirements,
+        TimeSource time,
+        long operationTimeout,
+        long closeTimeout,
+        String label) {
+    /** Returns the deadline for a request that is sent now. */
+    public long operationDeadline() {
+        return time.nanoTime() + operationTimeout;
+    }
+}

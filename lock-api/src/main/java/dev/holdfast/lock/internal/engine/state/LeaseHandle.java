@@ -1,0 +1,280 @@
+package dev.holdfast.lock.internal.engine.state;
+
+import dev.holdfast.lock.LeaseLoss;
+import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
+import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.internal.JvmShutdown;
+import dev.holdfast.lock.internal.Labels;
+import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.Names;
+import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.spi.LeaseSource;
+import java.lang.ref.Reference;
+import java.time.Duration;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The engine's side of one public lease. Reentrant leases have separate handles on the same held lock. A handle never
+ * references its lease strongly, so that the engine can release a lease that was garbage-collected.
+ */
+public final class LeaseHandle implements LeaseSource {
+    private final HeldLock lock;
+    /** The thread that acquired the lease, or null after an asynchronous call. */
+    private final @Nullable Thread acquirer;
+
+    private final boolean reentry;
+    private final AtomicBoolean released = new AtomicBoolean();
+    /** Whether this handle was released while other handles kept the lock, so that a later loss does not concern it. */
+    private volatile boolean detached;
+
+    private volatile boolean hasLossListener;
+    /** The thread that began work under this lease which closing the client waits for, if there is one. */
+    private volatile @Nullable Thread bodyThread;
+    /** Whether that work can continue on other threads. Written after {@link #bodyThread}. */
+    private volatile boolean outlivesThread;
+
+    /** A phantom reference is enqueued only if it is reachable itself, and this field keeps it so. */
+    @SuppressWarnings("UnusedVariable")
+    private volatile @Nullable Reference<?> leakReference;
+
+    private volatile Runnable onDetach = () -> {};
+
+    LeaseHandle(HeldLock lock, @Nullable Thread acquirer, boolean reentry) {
+        this.lock = lock;
+        this.acquirer = acquirer;
+        this.reentry = reentry;
+    }
+
+    /** Returns another handle on this lock. Its release runs the action, while this handle keeps the lock. */
+    public LeaseHandle nested(Runnable onRelease) {
+        LeaseHandle nested = lock.addHandle(null);
+        nested.onDetach = onRelease;
+        return nested;
+    }
+
+    /** Returns the lock name. */
+    @Override
+    public String name() {
+        return lock.attempt().name();
+    }
+
+    /** Returns the owner ID. */
+    @Override
+    public String id() {
+        return lock.attempt().id();
+    }
+
+    /** Returns the fencing token, or empty if the provider has none. */
+    @Override
+    public OptionalLong token() {
+        return lock.hold().token();
+    }
+
+    /** Returns the number of the permit, or empty for a plain lock. */
+    @Override
+    public OptionalInt permit() {
+        RequestSpec request = lock.attempt().caller().request();
+        return request.permits() > 0 ? OptionalInt.of(request.permit()) : OptionalInt.empty();
+    }
+
+    /** Returns whether the lock is held in shared mode. */
+    @Override
+    public boolean isShared() {
+        return lock.attempt().shared();
+    }
+
+    /** Returns the effective length of the lease. */
+    @Override
+    public Duration duration() {
+        return lock.attempt().lease();
+    }
+
+    /** Returns the state of this lease, which differs from that of the lock if other leases still hold it. */
+    @Override
+    public LeaseState state() {
+        LeaseState ofLock = lock.state();
+        return released.get() && (ofLock == LeaseState.HELD || detached) ? LeaseState.RELEASED : ofLock;
+    }
+
+    /** Returns the time until the lease expires, or zero if it is not held. */
+    @Override
+    public Duration remaining() {
+        return state() == LeaseState.HELD ? lock.remaining() : Duration.ZERO;
+    }
+
+    /** Describes why the lease was lost or closed with its client, or returns the fallback if it was neither. */
+    @Override
+    public String lossDetail(String fallback) {
+        LeaseLoss loss = lock.wasLostBeforeRelease() ? HeldLock.FOUND_BY_RELEASE : lock.loss();
+        return loss == null || detached ? fallback : loss.detail();
+    }
+
+    /** Calls the listener on a background thread if the lock is lost while this lease holds it. */
+    @Override
+    public void onLost(Consumer<? super LeaseLoss> listener) {
+        hasLossListener = true;
+        lock.whenLost(reason -> {
+            if (detached) {
+                return;
+            }
+            try {
+                listener.accept(reason);
+            } catch (Throwable e) {
+                Log.LOGGER.log(
+                        System.Logger.Level.WARNING,
+                        "An onLost listener of lock " + Names.quoted(name()) + " threw an exception",
+                        e);
+            }
+        });
+    }
+
+    /** Releases this lease. Only the first call has an effect. */
+    @Override
+    public ReleaseOutcome release() {
+        if (!released.compareAndSet(false, true)) {
+            return ReleaseOutcome.NOT_HELD;
+        }
+        if (lock.removeHandle(this)) {
+            return lock.free();
+        }
+        return releaseWithoutRequest();
+    }
+
+    private ReleaseOutcome releaseWithoutRequest() {
+        if (!detached) {
+            return ReleaseOutcome.NOT_HELD;
+        }
+        onDetach.run();
+        return ReleaseOutcome.RELEASED;
+    }
+
+    /** Ends this lease at once, and frees the lock in the background. */
+    @Override
+    public CompletableFuture<ReleaseOutcome> releaseAsync() {
+        boolean first = released.compareAndSet(false, true);
+        return first && lock.removeHandle(this)
+                ? lock.freeAsync()
+                : CompletableFuture.completedFuture(first ? releaseWithoutRequest() : ReleaseOutcome.NOT_HELD);
+    }
+
+    /**
+     * Returns the exception for a body that did not hold this lease throughout, or null.
+     *
+     * @param before the state of the lease when the body ended
+     * @param outcome the outcome of the release that followed
+     */
+    public @Nullable LeaseLostException lossUnderBody(LeaseState before, ReleaseOutcome outcome) {
+        if (before != LeaseState.LOST && (before != LeaseState.HELD || outcome != ReleaseOutcome.NOT_HELD)) {
+            return null;
+        }
+        return new LeaseLostException("Lock " + Labels.describe(name(), id())
+                + " was lost while the body ran, so another owner may have held it at the same time: "
+                + lossDetail(HeldLock.FOUND_BY_RELEASE.detail()));
+    }
+
+    /** Releases this lease without a request. Returns the lock if the caller must now free it, and else null. */
+    public @Nullable HeldLock beginRelease() {
+        return released.compareAndSet(false, true) && lock.removeHandle(this) ? lock : null;
+    }
+
+    /** Cancels the minimum hold time of a lease that never reached the application. */
+    public void withhold() {
+        lock.withholdIfOnly(this);
+    }
+
+    /** Releases a lease that never reached the application. */
+    public void rollBack() {
+        withhold();
+        release();
+    }
+
+    /** Like {@link #rollBack}, but does not block. */
+    public void rollBackInBackground() {
+        withhold();
+        var unused = releaseAsync();
+    }
+
+    /** Returns whether the lease has to be released once it is unreachable. A loss listener shows that it is in use. */
+    public boolean canLeak() {
+        return !released.get() && !hasLossListener && lock.isOpen();
+    }
+
+    /** Releases this lease after a failure, which may have left an earlier release unfinished. Needs no memory. */
+    public void releaseLater() {
+        beginRelease();
+        if (lock.wasReleased()) {
+            lock.freeLater();
+        }
+    }
+
+    /**
+     * Records that application code runs under this lease from now until its release.
+     *
+     * @param thread the thread that begins the work, or null for asynchronous work
+     */
+    public void beginBody(@Nullable Thread thread, boolean outlivesThread) {
+        bodyThread = thread;
+        this.outlivesThread = outlivesThread;
+    }
+
+    boolean hasRunningBody() {
+        boolean anywhere = outlivesThread;
+        Thread thread = bodyThread;
+        return thread == null ? anywhere : (anywhere || thread.isAlive()) && !JvmShutdown.isExiting(thread);
+    }
+
+    private boolean protectsCurrentThread() {
+        return bodyThread == Thread.currentThread();
+    }
+
+    boolean endsOnCurrentThread() {
+        return protectsCurrentThread() && !outlivesThread;
+    }
+
+    boolean protectsAnotherThread() {
+        return !protectsCurrentThread() && hasRunningBody();
+    }
+
+    /** Without a loss listener, nothing can stop the work of the thread that acquired this lease. */
+    boolean isUsedByAnotherThread() {
+        return protectsAnotherThread()
+                || (!hasLossListener
+                        && acquirer != null
+                        && acquirer != Thread.currentThread()
+                        && acquirer.isAlive()
+                        && !JvmShutdown.isExiting(acquirer));
+    }
+
+    boolean isUsedByCurrentThread() {
+        return protectsCurrentThread() || (!hasLossListener && acquirer == Thread.currentThread());
+    }
+
+    /** Returns whether this lease has reentered a hold that is still valid. */
+    public boolean isValidReentry() {
+        return reentry && lock.isValid();
+    }
+
+    void markDetached() {
+        detached = true;
+    }
+
+    /** Returns whether closing the client ended this lease. */
+    public boolean wasClosedWithClient() {
+        return !detached && lock.wasClosedWithClient();
+    }
+
+    public void retain(Reference<?> reference) {
+        leakReference = reference;
+    }
+
+    @Override
+    public String toString() {
+        return lock.toString();
+    }
+}
