@@ -20,9 +20,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** HandOverScript a lock from one caller of a client to the next in one request. */
+/** Handing a lock from one caller of a client to the next in one request. */
 @Timeout(20)
-class HandOverTest extends VirtualTimeTestBase {
+class HandOverTest extends LocalHandoffTestBase {
     private final AtomicInteger handOvers = new AtomicInteger();
     private final AtomicInteger transfers = new AtomicInteger();
 
@@ -34,14 +34,22 @@ class HandOverTest extends VirtualTimeTestBase {
         return open("fair", "false");
     }
 
-    private LockClient handing() {
+    @Override
+    LockClient failing(Failure failure) {
+        return handing((memory, from, to, deadline) -> {
+            throw failure.of(() -> memory.handOver(from, to, deadline));
+        });
+    }
+
+    @Override
+    LockClient working() {
         return handing(HandOver::handOver);
     }
 
     @Test
     void theNextWaiterGetsTheLockInOneRequestWithALargerToken() throws Exception {
         timed(() -> {
-            try (LockClient client = handing()) {
+            try (LockClient client = working()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Lease> next = start(() -> client.acquire(X));
                 time.sleep(ms(1));
@@ -185,32 +193,6 @@ class HandOverTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void aHandoffWithAnUnknownOutcomeLeavesNothing() throws Exception {
-        timed(() -> {
-            for (boolean done : List.of(true, false)) {
-                try (LockClient client = handing((memory, from, to, deadline) -> {
-                            if (done) {
-                                memory.handOver(from, to, deadline);
-                            }
-                            throw new BackendException(BackendException.Kind.UNCLEAR, "no response", null);
-                        });
-                        LockClient other = other()) {
-                    Lease held = client.acquire(X);
-                    CompletableFuture<Lease> next = start(() -> client.acquire(X));
-                    time.sleep(ms(1));
-                    assertThat(held.release()).isEqualTo(ReleaseOutcome.UNKNOWN);
-                    Lease got = join(next);
-                    assertThat(got.token()).isGreaterThan(held.token());
-                    assertThat(got.release()).isEqualTo(ReleaseOutcome.RELEASED);
-                    other.acquire(X.waitUpTo(s(1))).close();
-                    time.sleep(s(60));
-                }
-                assertThat(server.size()).isZero();
-            }
-        });
-    }
-
     /** The handoff succeeds, its response is lost, and the waiter gives up before it can retry. */
     @Test
     void anUnconfirmedHandoffIsUndone() throws Exception {
@@ -233,28 +215,9 @@ class HandOverTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aRefusedHandoffFallsBackToARelease() throws Exception {
-        timed(() -> {
-            for (BackendException.Kind kind :
-                    List.of(BackendException.Kind.REFUSED, BackendException.Kind.UNAVAILABLE)) {
-                try (LockClient client = handing((memory, from, to, deadline) -> {
-                    throw new BackendException(kind, "no memory", null);
-                })) {
-                    Lease held = client.acquire(X);
-                    CompletableFuture<Lease> next = start(() -> client.acquire(X));
-                    time.sleep(ms(1));
-                    assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
-                    join(next).close();
-                }
-                assertThat(server.size()).isZero();
-            }
-        });
-    }
-
-    @Test
     void aRevokedLockIsNotHandedOver() throws Exception {
         timed(() -> {
-            try (LockClient client = handing()) {
+            try (LockClient client = working()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Lease> next = start(() -> client.acquire(X));
                 time.sleep(ms(1));
@@ -291,7 +254,7 @@ class HandOverTest extends VirtualTimeTestBase {
     @Test
     void anInterruptDuringAHandoffLeavesTheLockFree() throws Exception {
         timed(() -> {
-            try (LockClient client = handing();
+            try (LockClient client = working();
                     LockClient other = other()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Boolean> end = new CompletableFuture<>();
@@ -316,28 +279,11 @@ class HandOverTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void closingDuringAHandoffLeavesTheLockFree() throws Exception {
-        timed(() -> {
-            LockClient client = handing();
-            Lease held = client.acquire(X);
-            CompletableFuture<Lease> next = start(() -> client.acquire(X));
-            time.sleep(ms(1));
-            link.delay(ms(20));
-            CompletableFuture<ReleaseOutcome> released = start(held::release);
-            time.sleep(ms(10));
-            client.close();
-            assertThat(join(released)).isEqualTo(ReleaseOutcome.RELEASED);
-            assertThatThrownBy(() -> join(next)).hasCauseInstanceOf(IllegalStateException.class);
-            assertThat(server.isHeld("holdfast", "x")).isFalse();
-        });
-    }
-
     /** The wait limit passes during the handoff. The waiter returns in time, and the lock is freed. */
     @Test
     void aHangingHandoffRespectsTheWaitLimit() throws Exception {
         timed(() -> {
-            try (LockClient client = handing();
+            try (LockClient client = working();
                     LockClient other = other()) {
                 Lease held = client.acquire(X);
                 long from = time.nanoTime();
@@ -354,34 +300,11 @@ class HandOverTest extends VirtualTimeTestBase {
         });
     }
 
-    /** The handoff is rejected, and the release that replaces it hangs. */
-    @Test
-    void aHangingFallbackReleaseRespectsTheWaitLimit() throws Exception {
-        timed(() -> {
-            try (LockClient client = handing((memory, from, to, deadline) -> {
-                        link.hold();
-                        throw new BackendException(BackendException.Kind.UNAVAILABLE, "no connection", null);
-                    });
-                    LockClient other = other()) {
-                Lease held = client.acquire(X);
-                long from = time.nanoTime();
-                CompletableFuture<Optional<Lease>> next = start(() -> client.tryAcquire(X.waitUpTo(ms(400))));
-                time.sleep(ms(1));
-                CompletableFuture<ReleaseOutcome> released = start(held::release);
-                assertThatThrownBy(() -> join(next)).hasCauseInstanceOf(LockUnavailableException.class);
-                assertThat(time.nanoTime() - from).isLessThanOrEqualTo(ms(650).toNanos());
-                assertThat(join(released)).isEqualTo(ReleaseOutcome.UNKNOWN);
-                link.mend();
-                other.acquire(X.waitUpTo(s(2))).close();
-            }
-        });
-    }
-
     /** The client hands the lock over and is then cut off, while another client is queued on the server. */
     @Test
     void aRemoteWaiterIsServedWhenAHandedOverLeaseExpires() throws Exception {
         timed(() -> {
-            try (LockClient client = handing();
+            try (LockClient client = working();
                     LockClient other = other()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Lease> next = start(() -> client.acquire(X));
@@ -401,7 +324,7 @@ class HandOverTest extends VirtualTimeTestBase {
     @Test
     void aWaiterWithLittleTimeLeftGetsNoHandoff() throws Exception {
         timed(() -> {
-            try (LockClient client = handing()) {
+            try (LockClient client = working()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Lease> next = start(() -> client.acquire(X.waitUpTo(Duration.ofMillis(240))));
                 time.sleep(ms(1));

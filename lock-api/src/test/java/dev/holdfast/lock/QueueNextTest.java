@@ -1,11 +1,9 @@
 package dev.holdfast.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.ScriptedProvider.QueueNextScript;
 import dev.holdfast.lock.spi.AcquireResult;
-import dev.holdfast.lock.spi.BackendException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** A release that also puts the client's next waiter into the server's queue. */
 @Timeout(20)
-class QueueNextTest extends VirtualTimeTestBase {
+class QueueNextTest extends LocalHandoffTestBase {
     private final AtomicInteger steps = new AtomicInteger();
 
     private LockClient queueing(QueueNextScript queueing) {
@@ -28,14 +26,22 @@ class QueueNextTest extends VirtualTimeTestBase {
         return open();
     }
 
-    private LockClient queueing() {
+    @Override
+    LockClient failing(Failure failure) {
+        return queueing((memory, from, to, deadline) -> {
+            throw failure.of(() -> QueueNextScript.inTwoSteps(memory, from, to, deadline));
+        });
+    }
+
+    @Override
+    LockClient working() {
         return queueing(QueueNextScript::inTwoSteps);
     }
 
     @Test
     void aReleaseQueuesTheNextWaiterBehindOtherClients() throws Exception {
         timed(() -> {
-            try (LockClient client = queueing();
+            try (LockClient client = working();
                     LockClient other = other()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Lease> next = start(() -> client.acquire(X));
@@ -63,7 +69,7 @@ class QueueNextTest extends VirtualTimeTestBase {
     void withoutRemoteWaitersTheLockStaysInTheClient() throws Exception {
         timed(() -> {
             List<Integer> order = new ArrayList<>();
-            try (LockClient client = queueing()) {
+            try (LockClient client = working()) {
                 List<CompletableFuture<Boolean>> callers = new ArrayList<>();
                 for (int i = 0; i < 12; i++) {
                     int number = i;
@@ -83,71 +89,6 @@ class QueueNextTest extends VirtualTimeTestBase {
             assertThat(order).isSorted().hasSize(12);
             assertThat(steps).hasValue(11);
             assertThat(provider.acquires).hasValue(1);
-        });
-    }
-
-    @Test
-    void anUnknownOutcomeLeavesNothing() throws Exception {
-        timed(() -> {
-            for (boolean done : List.of(true, false)) {
-                try (LockClient client = queueing((memory, from, next, deadline) -> {
-                            if (done) {
-                                QueueNextScript.inTwoSteps(memory, from, next, deadline);
-                            }
-                            throw new BackendException(BackendException.Kind.UNCLEAR, "no response", null);
-                        });
-                        LockClient other = other()) {
-                    Lease held = client.acquire(X);
-                    CompletableFuture<Lease> next = start(() -> client.acquire(X));
-                    time.sleep(ms(1));
-                    assertThat(held.release()).isEqualTo(ReleaseOutcome.UNKNOWN);
-                    Lease got = join(next);
-                    assertThat(got.token()).isGreaterThan(held.token());
-                    assertThat(got.release()).isEqualTo(ReleaseOutcome.RELEASED);
-                    other.acquire(X.waitUpTo(s(1))).close();
-                    time.sleep(s(60));
-                }
-                assertThat(server.size()).isZero();
-            }
-        });
-    }
-
-    @Test
-    void aRejectedRequestFallsBackToARelease() throws Exception {
-        timed(() -> {
-            try (LockClient client = queueing((memory, from, next, deadline) -> {
-                throw new BackendException(BackendException.Kind.UNAVAILABLE, "not now", null);
-            })) {
-                Lease held = client.acquire(X);
-                CompletableFuture<Lease> next = start(() -> client.acquire(X));
-                time.sleep(ms(1));
-                assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
-                join(next).close();
-                assertThat(provider.acquires).hasValue(2);
-            }
-            assertThat(server.size()).isZero();
-        });
-    }
-
-    @Test
-    void aHangingFallbackReleaseRespectsTheWaitLimit() throws Exception {
-        timed(() -> {
-            try (LockClient client = queueing((memory, from, next, deadline) -> {
-                        link.hold();
-                        throw new BackendException(BackendException.Kind.UNAVAILABLE, "not now", null);
-                    });
-                    LockClient other = other()) {
-                Lease held = client.acquire(X);
-                long from = time.nanoTime();
-                CompletableFuture<Optional<Lease>> next = start(() -> client.tryAcquire(X.waitUpTo(ms(400))));
-                time.sleep(ms(1));
-                CompletableFuture<ReleaseOutcome> released = start(held::release);
-                assertThatThrownBy(() -> join(next)).hasCauseInstanceOf(LockUnavailableException.class);
-                assertThat(time.nanoTime() - from).isLessThanOrEqualTo(ms(650).toNanos());
-                assertThat(join(released)).isEqualTo(ReleaseOutcome.UNKNOWN);
-                link.mend();
-                other.acquire(X.waitUpTo(s(2))).close();
-            }
         });
     }
 
@@ -195,7 +136,7 @@ class QueueNextTest extends VirtualTimeTestBase {
     @Test
     void aWaiterThatGivesUpPassesItsPositionOn() throws Exception {
         timed(() -> {
-            try (LockClient client = queueing();
+            try (LockClient client = working();
                     LockClient other = other()) {
                 Lease held = client.acquire(X);
                 CompletableFuture<Optional<Lease>> brief = start(() -> client.tryAcquire(X.waitUpTo(s(1))));
@@ -216,23 +157,6 @@ class QueueNextTest extends VirtualTimeTestBase {
                 kept.close();
                 assertThat(provider.acquires).hasValue(1);
             }
-            assertThat(server.size()).isZero();
-        });
-    }
-
-    @Test
-    void closingDuringTheRequestLeavesNothing() throws Exception {
-        timed(() -> {
-            LockClient client = queueing();
-            Lease held = client.acquire(X);
-            CompletableFuture<Lease> next = start(() -> client.acquire(X));
-            time.sleep(ms(1));
-            link.delay(ms(20));
-            CompletableFuture<ReleaseOutcome> released = start(held::release);
-            time.sleep(ms(10));
-            client.close();
-            assertThat(join(released)).isEqualTo(ReleaseOutcome.RELEASED);
-            assertThatThrownBy(() -> join(next)).hasCauseInstanceOf(IllegalStateException.class);
             assertThat(server.size()).isZero();
         });
     }
