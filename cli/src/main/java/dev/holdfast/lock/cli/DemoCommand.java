@@ -1,5 +1,7 @@
 package dev.holdfast.lock.cli;
 
+import dev.holdfast.lock.cli.demo.Demo;
+import dev.holdfast.lock.cli.demo.DemoEnvironment;
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;

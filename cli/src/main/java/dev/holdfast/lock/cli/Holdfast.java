@@ -2,22 +2,19 @@ package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockProviders;
-import java.io.IOException;
-import java.io.InputStream;
+import dev.holdfast.lock.cli.demo.DemoException;
+import dev.holdfast.lock.cli.text.LibraryLog;
+import dev.holdfast.lock.cli.text.NativeText;
+import dev.holdfast.lock.cli.text.Redaction;
+import dev.holdfast.lock.cli.text.Text;
+import dev.holdfast.lock.cli.text.Version;
 import java.io.OutputStream;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.util.Objects;
-import java.util.Properties;
-import java.util.logging.Level;
-import java.util.logging.Logger;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
@@ -29,15 +26,12 @@ import picocli.CommandLine.ScopeType;
 @Command(
         name = "holdfast",
         mixinStandardHelpOptions = true,
-        versionProvider = Holdfast.Version.class,
+        versionProvider = Version.class,
         description = "Runs programs under distributed locks, inspects locks, and shows what each backend guarantees.",
         synopsisSubcommandLabel = "COMMAND",
         exitCodeListHeading = "%nExit codes:%n",
         exitCodeList = {"0:success", "1:failure", "2:invalid usage"})
 public final class Holdfast {
-    /** A strong reference, because java.util.logging forgets the level of a logger that is garbage-collected. */
-    private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
-
     @Option(
             names = "--stacktrace",
             scope = ScopeType.INHERIT,
@@ -48,20 +42,8 @@ public final class Holdfast {
 
     /** Runs the command and exits the JVM. */
     public static void main(String[] args) {
-        initializeLogging();
+        LibraryLog.initialize();
         System.exit(commandLine(writer(System.out), writer(System.err)).execute(NativeText.arguments(args)));
-    }
-
-    /** On JDK 17, the first {@link System#getLogger} fails for good if the locale cannot encode the working directory. */
-    private static void initializeLogging() {
-        String directory = System.getProperty("user.dir");
-        try {
-            var unused = Path.of(directory);
-        } catch (InvalidPathException e) {
-            System.setProperty("user.dir", "/");
-            var unused = System.getLogger(LIBRARY_LOGGER.getName());
-            System.setProperty("user.dir", directory);
-        }
     }
 
     /** Returns the command, writing to the given streams. */
@@ -75,7 +57,6 @@ public final class Holdfast {
                 .addSubcommand(new ReleaseCommand(System.in, out, UriArgument::openToInspect))
                 .addSubcommand(new RaiseTokensCommand(out, err, LockProviders::open))
                 .addSubcommand(new TckCommand())
-                .addSubcommand(new DemoClientCommand())
                 .setOut(out)
                 .setErr(err)
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -92,7 +73,7 @@ public final class Holdfast {
     }
 
     private int execute(ParseResult parsed) {
-        LIBRARY_LOGGER.setLevel(stacktrace ? null : Level.OFF);
+        LibraryLog.setEnabled(stacktrace);
         for (ParseResult command = parsed; command != null; command = command.subcommand()) {
             command.commandSpec().args().forEach(Holdfast::checkEncoding);
         }
@@ -137,23 +118,5 @@ public final class Holdfast {
     /** Always writes UTF-8, because a machine without a locale would print question marks. */
     private static PrintWriter writer(OutputStream to) {
         return new PrintWriter(new OutputStreamWriter(to, StandardCharsets.UTF_8), true);
-    }
-
-    static String version() {
-        try (InputStream in = Holdfast.class.getResourceAsStream("version.properties")) {
-            Properties properties = new Properties();
-            properties.load(in);
-            return properties.getProperty("version");
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
-    /** Reads the version that the build wrote. */
-    static final class Version implements IVersionProvider {
-        @Override
-        public String[] getVersion() {
-            return new String[] {"holdfast " + version()};
-        }
     }
 }

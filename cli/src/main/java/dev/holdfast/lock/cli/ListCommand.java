@@ -3,6 +3,7 @@ package dev.holdfast.lock.cli;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.cli.text.Text;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,6 +2,7 @@ package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.cli.text.Text;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

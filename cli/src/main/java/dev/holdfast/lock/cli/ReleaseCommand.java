@@ -2,6 +2,7 @@ package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.cli.text.Text;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;

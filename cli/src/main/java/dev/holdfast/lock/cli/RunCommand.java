@@ -11,6 +11,11 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Require;
+import dev.holdfast.lock.cli.process.Shell;
+import dev.holdfast.lock.cli.process.ShutdownGuard;
+import dev.holdfast.lock.cli.process.Supervisor;
+import dev.holdfast.lock.cli.text.NativeText;
+import dev.holdfast.lock.cli.text.Text;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.AccessDeniedException;
@@ -63,8 +68,6 @@ final class RunCommand implements Callable<Integer> {
     static final int BUSY = 121;
     static final int UNAVAILABLE = 122;
     static final int REFUSED = 123;
-    static final int NOT_EXECUTABLE = 126;
-    static final int NOT_FOUND = 127;
 
     /** A placeholder: a JVM that is shutting down exits with the code of the signal that it got. */
     private static final int TERMINATED = 128 + 15;
@@ -275,10 +278,10 @@ final class RunCommand implements Callable<Integer> {
                     .run(command, minimumHold)
                     .orElse(LOST);
         } catch (AccessDeniedException e) {
-            return fail(NOT_EXECUTABLE, Text.shorten(Text.printable(command.get(0))) + " is not executable");
+            return fail(Shell.NOT_EXECUTABLE, Text.shorten(Text.printable(command.get(0))) + " is not executable");
         } catch (IOException e) {
             return fail(
-                    NOT_FOUND,
+                    Shell.NOT_FOUND,
                     Text.shorten(
                             Text.printable(command.get(0) + " was not found or cannot be started: " + e.getMessage())));
         }

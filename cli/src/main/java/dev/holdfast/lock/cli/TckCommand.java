@@ -3,6 +3,7 @@ package dev.holdfast.lock.cli;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.cli.text.NativeText;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

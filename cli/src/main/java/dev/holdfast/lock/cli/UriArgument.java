@@ -4,6 +4,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.cli.text.NativeText;
 import java.util.List;
 
 /** Resolves the URI argument of a command, where {@code -} stands for the environment variable. */

@@ -1,5 +1,8 @@
 package dev.holdfast.lock.cli;
 
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+
+import com.tngtech.archunit.core.importer.ClassFileImporter;
 import dev.holdfast.lock.tck.arch.HoldfastRules;
 import org.junit.jupiter.api.Test;
 
@@ -7,5 +10,17 @@ class CliArchitectureTest {
     @Test
     void rules() {
         HoldfastRules.application(Holdfast.class).check(10);
+    }
+
+    @Test
+    void packagesHaveNoCycles() {
+        slices().matching("dev.holdfast.lock.(**)")
+                .should()
+                .beFreeOfCycles()
+                .check(new ClassFileImporter()
+                        .importUrl(Holdfast.class
+                                .getProtectionDomain()
+                                .getCodeSource()
+                                .getLocation()));
     }
 }

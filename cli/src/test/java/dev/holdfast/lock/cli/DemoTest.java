@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.cli.demo.Demo;
+import dev.holdfast.lock.cli.demo.DemoEnvironment;
 import dev.holdfast.lock.spi.LockProvider;
 import java.io.PrintWriter;
 import java.io.StringWriter;

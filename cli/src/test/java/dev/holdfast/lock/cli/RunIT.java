@@ -9,6 +9,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.cli.process.Shell;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
@@ -329,8 +330,8 @@ class RunIT {
     void eachFailureHasItsExitCode() throws Exception {
         Path text = Files.writeString(directory.resolve("text"), "no program");
         assertThat(runHere("--name", "n", uri(), "--", "no-such-program").exit())
-                .isEqualTo(RunCommand.NOT_FOUND);
-        assertThat(runHere("--name", "n", uri(), "--", text.toString()).exit()).isEqualTo(RunCommand.NOT_EXECUTABLE);
+                .isEqualTo(Shell.NOT_FOUND);
+        assertThat(runHere("--name", "n", uri(), "--", text.toString()).exit()).isEqualTo(Shell.NOT_EXECUTABLE);
         assertThat(runHere("--name", "n", "--wait=100ms", "redis://127.0.0.1:1", "--", "true")
                         .exit())
                 .isEqualTo(RunCommand.UNAVAILABLE);

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

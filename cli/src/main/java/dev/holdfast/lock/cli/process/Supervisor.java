@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * the JVM shuts down. The lease is released only after that. The program always gets SIGTERM, because a shutdown hook
  * does not learn which signal the JVM got.
  */
-final class Supervisor {
+public final class Supervisor {
     private static final String TOKEN_VARIABLE = "HOLDFAST_TOKEN";
     private static final String PERMIT_VARIABLE = "HOLDFAST_PERMIT";
     private static final long POLL = Duration.ofMillis(20).toNanos();
@@ -43,7 +43,7 @@ final class Supervisor {
     private volatile @Nullable LeaseLoss loss;
 
     /** Creates a supervisor that passes the reason for a lost lease to {@code report}. */
-    Supervisor(Lease lease, Duration grace, Consumer<String> report) {
+    public Supervisor(Lease lease, Duration grace, Consumer<String> report) {
         this.lease = lease;
         this.schedule = new KillSchedule(grace, System.nanoTime());
         this.report = report;
@@ -56,7 +56,7 @@ final class Supervisor {
      * @return the program's exit code, or empty if the lease did not last until the program had exited
      * @throws IOException if the program cannot be started
      */
-    OptionalInt run(List<String> command, Duration minimumHold) throws IOException, InterruptedException {
+    public OptionalInt run(List<String> command, Duration minimumHold) throws IOException, InterruptedException {
         CompletableFuture<Boolean> released = new CompletableFuture<>();
         // Installed before the program starts, so that a shutdown never leaves the program running.
         Thread hook = new Thread(() -> {

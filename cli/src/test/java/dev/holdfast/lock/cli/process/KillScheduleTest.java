@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

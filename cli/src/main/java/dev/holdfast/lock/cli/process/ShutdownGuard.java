@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
 import dev.holdfast.lock.LockClient;
 import java.util.concurrent.CompletableFuture;
@@ -8,14 +8,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * Closes a client before the JVM exits on a signal. A waiter that just exited would stay in the server's queue, and
  * block the lock until its session or lease expires.
  */
-final class ShutdownGuard implements AutoCloseable {
+public final class ShutdownGuard implements AutoCloseable {
     private final LockClient client;
     private final Thread hook = new Thread(this::onShutdown);
     private final AtomicBoolean waiting = new AtomicBoolean(true);
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private volatile boolean shuttingDown;
 
-    ShutdownGuard(LockClient client) {
+    public ShutdownGuard(LockClient client) {
         this.client = client;
         Runtime.getRuntime().addShutdownHook(hook);
     }
@@ -31,11 +31,11 @@ final class ShutdownGuard implements AutoCloseable {
     }
 
     /** Ends the waiting phase. Returns false if a shutdown came first, in which case no program may be started. */
-    boolean endWait() {
+    public boolean endWait() {
         return waiting.compareAndSet(true, false);
     }
 
-    boolean isShuttingDown() {
+    public boolean isShuttingDown() {
         return shuttingDown;
     }
 

@@ -1,9 +1,9 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.text;
 
 import java.util.regex.Pattern;
 
 /** Masks possible secrets in text that is printed before a URI is parsed. Errs on the side of masking too much. */
-final class Redaction {
+public final class Redaction {
     private static final Pattern CREDENTIALS = Pattern.compile("//[^\\s'\"]*@");
     private static final Pattern OPTION =
             Pattern.compile("(?i)([?&][^=&\\s'\"]*(?:pass|pwd|secret|token|credential|key)[^=&\\s'\"]*=)[^&\\s'\"]*");
@@ -13,7 +13,7 @@ final class Redaction {
 
     private Redaction() {}
 
-    static String of(String text) {
+    public static String of(String text) {
         String shortWords = LONG_WORD.matcher(text).replaceAll("…");
         return OPTION.matcher(CREDENTIALS.matcher(shortWords).replaceAll("//***@"))
                 .replaceAll("$1***");

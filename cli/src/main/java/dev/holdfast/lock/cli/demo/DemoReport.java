@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import java.io.PrintWriter;
 import java.util.ArrayList;

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.text;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * and uses UTF-8 in place of ASCII. As in Python's PEP 383, a byte that is invalid in the encoding becomes a lone
  * surrogate, which {@link #encode} turns back into that byte.
  */
-final class NativeText {
+public final class NativeText {
     private static final String REMEDY = "set a UTF-8 locale that is installed, such as LC_ALL=C.UTF-8";
 
     private static final char REPLACEMENT = '\uFFFD';
@@ -39,7 +39,7 @@ final class NativeText {
     private NativeText() {}
 
     /** Returns the arguments of the main method with the bytes that the JVM has replaced. */
-    static String[] arguments(String[] decoded) {
+    public static String[] arguments(String[] decoded) {
         if (Arrays.stream(decoded).allMatch(argument -> argument.indexOf(REPLACEMENT) < 0)) {
             return decoded;
         }
@@ -57,7 +57,7 @@ final class NativeText {
     }
 
     /** Returns the value of an environment variable, or null if it is not set. */
-    static @Nullable String variable(String name) {
+    public static @Nullable String variable(String name) {
         String decoded = System.getenv(name);
         if (decoded == null || decoded.chars().allMatch(c -> c < 0x80)) {
             return decoded;
@@ -99,7 +99,7 @@ final class NativeText {
     }
 
     /** Returns the bytes that the text had on the command line or in the environment. */
-    static byte[] encode(String text) {
+    public static byte[] encode(String text) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         text.codePoints().forEach(c -> {
             if (c >= FIRST_ESCAPE && c <= FIRST_ESCAPE + 0xFF) {
@@ -112,7 +112,7 @@ final class NativeText {
     }
 
     /** Throws IllegalArgumentException with the remedy if the original bytes of a value are unknown. */
-    static void requireBytes(String label, String value) {
+    public static void requireBytes(String label, String value) {
         if (value.codePoints().anyMatch(c -> c == LOST)) {
             throw new IllegalArgumentException(
                     label + " has bytes that Java cannot read as " + LOCALE + "; write it in UTF-8 and " + REMEDY);
@@ -120,7 +120,7 @@ final class NativeText {
     }
 
     /** Throws IllegalArgumentException with the remedy unless all bytes of a value are characters. */
-    static void requireText(String label, String value) {
+    public static void requireText(String label, String value) {
         requireBytes(label, value);
         if (!StandardCharsets.UTF_8.newEncoder().canEncode(value)) {
             throw new IllegalArgumentException(label + " is not valid " + ENCODING
@@ -129,7 +129,7 @@ final class NativeText {
     }
 
     /** Throws IllegalArgumentException with the remedy unless the JVM can use a value as a file name. */
-    static void requireFileName(String label, String value) {
+    public static void requireFileName(String label, String value) {
         requireText(label, value);
         if (!LOCALE.newEncoder().canEncode(value)) {
             throw new IllegalArgumentException(
@@ -138,7 +138,7 @@ final class NativeText {
     }
 
     /** Throws IllegalArgumentException with the remedy unless {@link ProcessBuilder} passes a value on unchanged. */
-    static void requireProcessArgument(String label, String value) {
+    public static void requireProcessArgument(String label, String value) {
         // Windows takes arguments as characters.
         if (System.getProperty("os.name", "").startsWith("Windows")) {
             return;

@@ -1,6 +1,6 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
-import dev.holdfast.lock.cli.CounterWorkload.LoggedGrant;
+import dev.holdfast.lock.cli.demo.CounterWorkload.LoggedGrant;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,5 +1,6 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
+import dev.holdfast.lock.cli.text.NativeText;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -130,10 +131,10 @@ final class ProcessTree {
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
                 .start()
                 .waitFor();
-        if (code == RunCommand.NOT_EXECUTABLE) {
+        if (code == Shell.NOT_EXECUTABLE) {
             throw new AccessDeniedException(program);
         }
-        if (code == RunCommand.NOT_FOUND) {
+        if (code == Shell.NOT_FOUND) {
             throw new NoSuchFileException(program);
         }
     }

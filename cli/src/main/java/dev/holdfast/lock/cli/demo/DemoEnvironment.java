@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.LockClient;
@@ -19,7 +19,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** The resources of one demo run: a backend, its clients and a temporary directory for shared files. */
-final class DemoEnvironment implements AutoCloseable {
+public final class DemoEnvironment implements AutoCloseable {
     private final String runId = Integer.toHexString(new SecureRandom().nextInt());
     private final String title;
     private final LockClient client;
@@ -44,7 +44,7 @@ final class DemoEnvironment implements AutoCloseable {
     }
 
     /** Opens the backend. Clients run in child processes unless the backend's locks are local to one process. */
-    static DemoEnvironment open(String uri) {
+    public static DemoEnvironment open(String uri) {
         LockOptions options = LockOptions.parse(uri);
         LockClient client = LockProviders.open(options);
         Path directory = newDirectory();
@@ -70,7 +70,7 @@ final class DemoEnvironment implements AutoCloseable {
     }
 
     /** Creates an environment whose clients use the given provider in this process. */
-    static DemoEnvironment on(LockProvider provider, LockOptions options) {
+    public static DemoEnvironment on(LockProvider provider, LockOptions options) {
         Supplier<LockClient> open = () -> LockClient.open(provider, options);
         return new DemoEnvironment(options.toString(), open.get(), newDirectory(), inProcess(open));
     }

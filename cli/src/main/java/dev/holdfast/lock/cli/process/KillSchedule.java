@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;

@@ -1,5 +1,6 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
+import dev.holdfast.lock.cli.text.NativeText;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +13,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Builds the commands that run a POSIX shell script with exact bytes, which {@link ProcessBuilder} cannot pass. */
-final class Shell {
+public final class Shell {
+    // The exit codes of a shell that cannot start a program.
+    public static final int NOT_EXECUTABLE = 126;
+    public static final int NOT_FOUND = 127;
+
     static final String SH = "/bin/sh";
 
     /** Where utilities are found even if {@code PATH} is not set, as under {@code env -i}. */
@@ -33,7 +38,7 @@ final class Shell {
 
     private Shell() {}
 
-    static boolean exists() {
+    public static boolean exists() {
         return File.separatorChar == '/' && Files.isExecutable(Path.of(SH));
     }
 

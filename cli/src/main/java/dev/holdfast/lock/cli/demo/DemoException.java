@@ -1,7 +1,7 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 /** A failure that ends the demo. The message is shown to the user and never contains a secret. */
-final class DemoException extends RuntimeException {
+public final class DemoException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     DemoException(String message) {

@@ -1,7 +1,10 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.cli.text.LibraryLog;
+import dev.holdfast.lock.cli.text.Redaction;
+import dev.holdfast.lock.cli.text.Text;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -11,22 +14,32 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Command;
 
 /**
  * The main loop of a {@link ProcessDemoClient}. It reads one request per line from standard input, writes one response
  * per line, and exits at the end of the input. The first request carries the URI, because other users of the machine
  * can read command lines.
  */
-@Command(name = "demo-client", hidden = true, description = "Internal: a client process of the demo.")
-final class DemoClientCommand implements Callable<Integer> {
+final class DemoClientMain {
     static final String DONE = "done";
     static final String FAILED = "failed";
 
-    @Override
-    public Integer call() throws IOException, InterruptedException {
+    private DemoClientMain() {}
+
+    public static void main(String[] args) {
+        LibraryLog.initialize();
+        LibraryLog.setEnabled(false);
+        try {
+            serve();
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            System.err.println("holdfast: unexpected " + Text.shorten(Redaction.of(e.toString())));
+            System.exit(1);
+        }
+        System.exit(0);
+    }
+
+    private static void serve() throws IOException, InterruptedException {
         PrintStream responses = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         // Output from libraries must not be mistaken for a response.
         System.setOut(System.err);
@@ -48,7 +61,6 @@ final class DemoClientCommand implements Callable<Integer> {
                 }
                 responses.println(response);
             }
-            return 0;
         } finally {
             close(client);
         }

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import java.util.Arrays;
 import java.util.List;

@@ -1,7 +1,8 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.cli.Processes;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -9,7 +10,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The cases that {@link KilledRunIT} cannot place. Closing the pipe has the same effect as the death of the JVM. */
+/** The cases that {@code KilledRunIT} cannot place. Closing the pipe has the same effect as the death of the JVM. */
 @Timeout(60)
 class WatcherTest {
     @TempDir
@@ -27,7 +28,7 @@ class WatcherTest {
         Watcher watcher = Watcher.start(true);
         Process program = startBehindGate(watcher, "touch ran");
         watcher.trigger();
-        assertThat(program.waitFor()).isEqualTo(RunCommand.NOT_EXECUTABLE);
+        assertThat(program.waitFor()).isEqualTo(Shell.NOT_EXECUTABLE);
         assertThat(directory.resolve("ran")).doesNotExist();
     }
 

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.process;
 
 import java.io.File;
 import java.io.IOException;
@@ -90,7 +90,7 @@ final class Watcher {
      */
     String gate() {
         return usesProc
-                ? "(read -r line </proc/" + process.pid() + "/fd/1) || exit " + RunCommand.NOT_EXECUTABLE + "\n"
+                ? "(read -r line </proc/" + process.pid() + "/fd/1) || exit " + Shell.NOT_EXECUTABLE + "\n"
                 : "kill -STOP $$\n";
     }
 

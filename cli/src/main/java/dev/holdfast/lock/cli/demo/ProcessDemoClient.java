@@ -1,6 +1,7 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import dev.holdfast.lock.LeaseState;
+import dev.holdfast.lock.cli.text.Redaction;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -67,7 +68,7 @@ final class ProcessDemoClient implements DemoClient {
         // A short-lived JVM starts faster without the optimizing compiler.
         command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"));
         command.add(System.getProperty("java.class.path"));
-        command.addAll(List.of(Holdfast.class.getName(), "demo-client"));
+        command.add(DemoClientMain.class.getName());
         return command;
     }
 
@@ -144,7 +145,7 @@ final class ProcessDemoClient implements DemoClient {
             throw new DemoException("client " + name + " exited unexpectedly" + errorOutput());
         }
         List<String> response = LineCodec.decode(line);
-        if (response.get(0).equals(DemoClientCommand.FAILED)) {
+        if (response.get(0).equals(DemoClientMain.FAILED)) {
             throw new DemoException("client " + name + ": " + response.get(1));
         }
         return response;

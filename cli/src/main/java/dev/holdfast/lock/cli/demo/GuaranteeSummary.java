@@ -1,10 +1,11 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.Scope;
+import dev.holdfast.lock.cli.text.Text;
 import dev.holdfast.lock.spi.LockProvider;
 import java.util.Comparator;
 import java.util.List;

@@ -1,21 +1,22 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
+import dev.holdfast.lock.cli.text.Version;
 import java.io.PrintWriter;
 import java.util.List;
 
 /** Runs the parts of {@code holdfast demo} in order and reports whether the backend passed their checks. */
-final class Demo {
+public final class Demo {
     private final DemoEnvironment environment;
     private final DemoReport report;
 
-    Demo(DemoEnvironment environment, PrintWriter out) {
+    public Demo(DemoEnvironment environment, PrintWriter out) {
         this.environment = environment;
         this.report = new DemoReport(out);
     }
 
     /** Runs the demo and returns whether all checks passed. */
-    boolean run() throws InterruptedException {
-        report.print("Holdfast %s demo: %s", Holdfast.version(), environment.title());
+    public boolean run() throws InterruptedException {
+        report.print("Holdfast %s demo: %s", Version.number(), environment.title());
         List<DemoClient> clients = environment.startClients("A", "B", "C");
         new ContentionScenario(environment, report).run(clients);
         new PausedHolderScenario(environment, report).run(clients.get(0), clients.get(1));

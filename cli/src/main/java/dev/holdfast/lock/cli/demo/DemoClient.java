@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import dev.holdfast.lock.LeaseState;
 import java.time.Duration;

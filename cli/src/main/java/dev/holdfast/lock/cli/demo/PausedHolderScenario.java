@@ -1,10 +1,11 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.demo;
 
 import dev.holdfast.lock.FencedResource;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.StaleTokenException;
+import dev.holdfast.lock.cli.text.Text;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.cli;
+package dev.holdfast.lock.cli.text;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /** Formats durations and untrusted text for the terminal. */
-final class Text {
+public final class Text {
     private static final Pattern UNPRINTABLE = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]");
 
     private static final int KEPT_AT_EACH_END = 1000;
@@ -15,7 +15,7 @@ final class Text {
     private Text() {}
 
     /** Removes the middle of a long message, which is where a message quotes its input. */
-    static String shorten(String message) {
+    public static String shorten(String message) {
         return message.length() <= 2 * KEPT_AT_EACH_END
                 ? message
                 : message.substring(0, KEPT_AT_EACH_END) + " … "
@@ -23,7 +23,7 @@ final class Text {
     }
 
     /** Formats a duration, such as 500 ms, 1.5 s or 2 min. */
-    static String of(Duration duration) {
+    public static String of(Duration duration) {
         long millis = duration.toMillis();
         if (millis < 1000) {
             return millis + " ms";
@@ -35,12 +35,12 @@ final class Text {
     }
 
     /** Replaces control and formatting characters, which could move the cursor or start a new line. */
-    static String printable(String text) {
+    public static String printable(String text) {
         return UNPRINTABLE.matcher(text).replaceAll("?");
     }
 
     /** Wraps text at spaces and indents the continuation lines. */
-    static List<String> wrap(String text, int width) {
+    public static List<String> wrap(String text, int width) {
         List<String> lines = new ArrayList<>();
         String line = "";
         for (String word : text.split(" ", -1)) {
