@@ -9,6 +9,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -18,25 +19,26 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.postgresql.PGConnection;
 import org.postgresql.PGNotification;
 
-/** Pins the table, sequence, function, rows and notifications of d6de9ce. The tests' SQL stands for its clients. */
+/** Pins the table, sequence, functions, rows and notifications of each release. The tests' SQL stands for its clients. */
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.SAME_THREAD)
 class PostgresLayoutIT {
-    private static final Path RELEASED_SCHEMA = Path.of("released", "d6de9ce", "postgresql-schema.sql");
+
     private static final LockRequest LOCK = LockRequest.of("café").waitUpTo(Duration.ofMinutes(1));
 
     private static final String CATALOG = """
@@ -56,14 +58,14 @@ class PostgresLayoutIT {
         server = Servers.start("postgresql");
     }
 
-    /** Creates a schema, with the released objects if the name begins with "released", and connects to it. */
+    /** Creates a schema, with the objects of a release if the name begins with "released_COMMIT", and connects to it. */
     private Connection createSchema(String schema) throws Exception {
         String url =
                 "jdbc:postgresql://" + LockOptions.show(server.nodes().get(0).address()) + "/postgres";
         Connection sql = DriverManager.getConnection(url, "postgres", "test");
         query(sql, "CREATE SCHEMA " + schema + "; SET search_path = " + schema);
         if (schema.startsWith("released")) {
-            query(sql, Files.readString(RELEASED_SCHEMA));
+            query(sql, Files.readString(Path.of("released", schema.split("_", -1)[1], "postgresql-schema.sql")));
         }
         return sql;
     }
@@ -91,18 +93,19 @@ class PostgresLayoutIT {
         return Long.parseLong(query(sql, call.formatted(operation, argument)).get(0));
     }
 
-    @Test
-    void aClientCreatesTheReleasedObjects() throws Exception {
-        try (Connection released = createSchema("released_objects");
-                Connection created = createSchema("created_objects")) {
-            open("created_objects").close();
+    @ParameterizedTest
+    @CsvSource({"d6de9ce, 10", "1c57a5f, 11"})
+    void aClientCreatesTheReleasedObjects(String release, int objects) throws Exception {
+        try (Connection released = createSchema("released_" + release + "_objects");
+                Connection created = createSchema("created_like_" + release)) {
+            open("created_like_" + release).close();
             assertThat(query(created, CATALOG)).containsAll(query(released, CATALOG));
-            assertThat(query(released, CATALOG)).hasSize(10).contains("holdfast_tokens bigint 1 1 f");
+            assertThat(query(released, CATALOG)).hasSize(objects).contains("holdfast_tokens bigint 1 1 f");
         }
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"released", "created"})
+    @ValueSource(strings = {"released_d6de9ce", "released_1c57a5f", "created"})
     void bothVersionsShareRowsTokensAndNotifications(String schema) throws Exception {
         try (Connection sql = createSchema(schema);
                 LockClient client = open(schema)) {
@@ -136,6 +139,30 @@ class PostgresLayoutIT {
                     .startsWith("old:7");
             assertThat(apply(sql, "acquire", "'old:7'"))
                     .isGreaterThan(waiter.get().token());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"released_1c57a5f_readers", "created_readers"})
+    void readersOfBothVersionsFormOneGroup(String schema) throws Exception {
+        String call = "SELECT holdfast_shared_v1('%s', 'holdfast', '\\x636166c3a9', 'old.R1', 60000, %s)";
+        String prefix = "~shared \\x0020000000000001b25fb58a4f4304a3d5783876bccfe7eeda6e97dcd714074de28f4f00794b9450";
+        try (Connection sql = createSchema(schema);
+                LockClient client = open(schema)) {
+            query(sql, "SELECT setval('holdfast_tokens', 9007199254740992)");
+            assertThat(query(sql, call.formatted("try", "NULL"))).containsExactly("9007199254740993 9007199254740993");
+            try (Lease reader = client.acquire(LOCK.shared())) {
+                String id = HexFormat.of().formatHex(reader.id().getBytes(StandardCharsets.UTF_8));
+                assertThat(query(sql, "SELECT concat_ws(' ', namespace, name, owner, token) FROM holdfast_locks"))
+                        .containsExactlyInAnyOrder(
+                                "holdfast \\x636166c3a9 shared.9007199254740993 9007199254740993",
+                                prefix + "6f6c642e5231 old.R1 9007199254740993",
+                                prefix + id + " " + reader.id() + " 9007199254740994");
+            }
+            assertThat(client.tryAcquire(LOCK.waitUpTo(Duration.ZERO))).isEmpty();
+            assertThat(query(sql, call.formatted("release", "'9007199254740993'")))
+                    .containsExactly("9007199254740993");
+            assertThat(query(sql, "SELECT owner FROM holdfast_locks")).isEmpty();
         }
     }
 }

@@ -31,7 +31,7 @@ class PostgresUpgradeIT {
     void tokensRiseAcrossTokenModesAndAnOldWaiterSurvivesADroppedQueue() throws Exception {
         String paths = System.getenv("HOLDFAST_RELEASED_JAR");
         assumeTrue(paths != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
-        String jar = paths.substring(paths.lastIndexOf(File.pathSeparator) + 1);
+        String jar = paths.split(File.pathSeparator, -1)[1];
         try (Servers servers = Servers.start("postgresql");
                 Connection connection = DriverManager.getConnection(
                         "jdbc:postgresql://"

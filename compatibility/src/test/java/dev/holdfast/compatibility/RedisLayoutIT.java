@@ -13,6 +13,7 @@ import dev.holdfast.lock.testing.redis.RedisProcess;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.junit.jupiter.api.AutoClose;
@@ -28,8 +29,9 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.params.SetParams;
 
 /**
- * Pins the Cluster keys, queues and markers that d6de9ce added to Redis and Redlock. The providers' own layout tests pin
- * the keys of 584b18c.
+ * Pins the Cluster keys, queues and markers that d6de9ce added to Redis and Redlock, and the readers, labels and hash
+ * tags of 1c57a5f. The names of permits are the same on every backend. The providers' own layout tests pin the keys
+ * of 584b18c.
  */
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -144,6 +146,47 @@ class RedisLayoutIT {
             held.close();
             awaitValue("entries:lock:x", ",distant,\\+60000");
             assertThat(this.<Long>on(0, redis -> redis.pttl("entries:lock:x"))).isGreaterThan(1000);
+        }
+    }
+
+    @Test
+    void aLabelledReaderJoinsAStoredGroup() throws Exception {
+        setOnEveryNode("read:lock:x", "shared.41:41");
+        setOnEveryNode("read:queue:readers:lock:x", "shared.41;60000,old.R1.web;41;60000");
+        try (LockClient client = openSingle("namespace=read&label=batch")) {
+            try (Lease reader = client.acquire(X.shared())) {
+                awaitValue(
+                        "read:queue:readers:lock:x",
+                        "shared\\.41;\\d+,old\\.R1\\.web;41;60000,[\\w-]{22}\\.R[0-9a-z]+\\.batch;" + reader.token()
+                                + ";\\d+");
+            }
+            awaitValue("read:queue:readers:lock:x", "shared\\.41;60000,old\\.R1\\.web;41;60000");
+            awaitValue("read:lock:x", "shared\\.41:41");
+            assertThat(client.tryAcquire(X_IF_FREE)).isEmpty();
+        }
+    }
+
+    @Test
+    void hashTagsGiveOneAddressTheKeysOfACluster() throws Exception {
+        try (LockClient client = openSingle("namespace=tags&hash-tags=true");
+                Lease held = client.acquire(LockRequest.of("sku:42"))) {
+            assertThat(this.<Set<String>>on(0, redis -> redis.keys("tags:*")))
+                    .containsExactlyInAnyOrder("tags:{41671}:token", "tags:{41671}:lock:sku:42");
+        }
+    }
+
+    @Test
+    void permitsAndTheirQueueAreLocksWithASuffix() throws Exception {
+        String labelled = "[\\w-]{22}\\.[0-9a-z]+\\.batch:\\d+";
+        setOnEveryNode("permits:lock:x", "old.1:41");
+        setOnEveryNode("permits:lock:x#permit-1", "old.2:42");
+        try (LockClient client = openSingle("namespace=permits&label=batch")) {
+            CompletableFuture<Lease> waiter = client.acquireAsync(X.permits(2));
+            awaitValue("permits:lock:x#queue", labelled);
+            on(0, redis -> redis.del("permits:lock:x#permit-1"));
+            try (Lease permit = waiter.get()) {
+                awaitValue("permits:lock:x#permit-1", labelled);
+            }
         }
     }
 

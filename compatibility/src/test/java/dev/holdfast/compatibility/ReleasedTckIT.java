@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Objects;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,13 +28,13 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 /** TCK subclasses and adapters that were compiled against a release run unchanged on the current TCK. */
 @Tag("full")
 class ReleasedTckIT {
-    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce");
+    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce", "1c57a5f");
 
     @TempDir
     private Path directory;
 
     @ParameterizedTest
-    @ValueSource(strings = {"584b18c", "d6de9ce"})
+    @ValueSource(strings = {"584b18c", "d6de9ce", "1c57a5f"})
     void subclassPasses(String release) throws Exception {
         try (URLClassLoader loader = compile("OldTck", release)) {
             SummaryGeneratingListener listener = new SummaryGeneratingListener();
@@ -57,9 +56,10 @@ class ReleasedTckIT {
     }
 
     /** The first release has no adapters. */
-    @Test
-    void adapterPasses() throws Exception {
-        try (URLClassLoader loader = compile("OldAdapter", "d6de9ce");
+    @ParameterizedTest
+    @ValueSource(strings = {"d6de9ce", "1c57a5f"})
+    void adapterPasses(String release) throws Exception {
+        try (URLClassLoader loader = compile("OldAdapter", release);
                 Servers redis = Servers.start("redis")) {
             assertThat(loader.loadClass("OldAdapter")
                             .getMethod("verify", InetSocketAddress.class)

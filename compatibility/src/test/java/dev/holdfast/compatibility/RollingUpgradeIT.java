@@ -10,6 +10,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.shedlock.HoldfastLockProvider;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -17,27 +18,30 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientType;
 
 /**
  * The CLI of each release and the current one exclude, show and wake each other on every backend, with rising tokens.
  * The current one has a label, and takes every second of its turns as permit 0 of a semaphore. To readers of the current
- * version, each release is a writer.
+ * version, each release is a writer. Releases from 1c57a5f on also read, take permits and have labels.
  */
 @Tag("full")
 class RollingUpgradeIT {
-    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce");
+    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce", "1c57a5f");
     private static final String LOCK = "orders/42 %a";
     private static final int BUSY = 121;
     private static final int LEASE_SECONDS = 20;
@@ -72,7 +76,11 @@ class RollingUpgradeIT {
             .waitUpTo(Duration.ofMinutes(1));
 
     /** The JVM arguments that select a version of the CLI, and further options for its {@code run} command. */
-    private record Client(List<String> cli, List<String> options) {}
+    private record Client(List<String> cli, List<String> options) {
+        Client with(String... runOptions) {
+            return new Client(cli, List.of(runOptions));
+        }
+    }
 
     private final List<Process> processes = new ArrayList<>();
 
@@ -118,7 +126,7 @@ class RollingUpgradeIT {
         }
     }
 
-    /** The last column is the number of readers, out of two, that a released tool revokes in one call. */
+    /** The last column is the number of readers, out of two, that a tool from before 1c57a5f revokes in one call. */
     @ParameterizedTest
     @CsvSource({
         "redis, 584b18c, 2",
@@ -142,9 +150,90 @@ class RollingUpgradeIT {
                     List<Lease> readers = readAfter(writer, clients, observer);
                     writer = writeAfter(readers, leavesFirst, released, servers, observer);
                 }
-                writer = revokeAndWrite(readAfter(writer, clients, observer), revoked, released, servers, observer);
+                int count = releasesSince("1c57a5f").contains(released) ? clients.size() : revoked;
+                writer = revokeAndWrite(readAfter(writer, clients, observer), count, released, servers, observer);
             }
             readAfter(writer, clients, observer).forEach(Lease::close);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"redis", "redis-cluster", "zookeeper", "etcd", "postgresql"})
+    void oldAndNewReadersShareALock(String scheme) throws Exception {
+        try (Servers servers = Servers.start(scheme);
+                LockClient client = LockProviders.open(servers.uri())) {
+            for (Client released : releasesSince("1c57a5f")) {
+                Path held = directory.resolve("reader-" + processes.size());
+                Process reader;
+                try (Lease earlier = client.acquire(READ)) {
+                    reader = run(released.with("--shared", "--label", "old"), servers, "60s", held);
+                    assertThat(isGranted(held, Duration.ofMinutes(1)))
+                            .as("the old reader joins")
+                            .isTrue();
+                }
+                LockStatus.Holder old =
+                        client.inspect(LOCK).flatMap(LockStatus::holder).orElseThrow();
+                assertThat(old.isShared()).isTrue();
+                assertThat(old.label()).hasValue("old");
+                assertThat(client.acquire(READ).release()).isEqualTo(ReleaseOutcome.RELEASED);
+
+                CompletableFuture<Lease> writer =
+                        client.acquireAsync(LockRequest.of(LOCK).waitForever());
+                Wait.until("the writer is queued", () -> !waiters(client).isEmpty());
+                assertThat(writer).isNotDone();
+                Files.delete(held);
+                assertThat(exitCode(reader)).isZero();
+                try (Lease written = writer.get(WAKE_UP.toSeconds(), TimeUnit.SECONDS)) {
+                    assertThat(written.token()).isGreaterThan(old.token().orElseThrow());
+                    assertThat(exitCode(run(released.with("--shared"), servers, "0ms", held)))
+                            .isEqualTo(BUSY);
+                }
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "postgresql"})
+    void oldAndNewClientsShareThePermitsOfASemaphore(String scheme) throws Exception {
+        LockRequest permit = LockRequest.of(LOCK).permits(2).waitUpTo(Duration.ofMinutes(1));
+        try (Servers servers = Servers.start(scheme);
+                LockClient client = LockProviders.open(servers.uri());
+                Lease permitZero = client.acquire(LockRequest.of(LOCK).waitUpTo(Duration.ofMinutes(1)))) {
+            for (Client released : releasesSince("1c57a5f")) {
+                Path held = directory.resolve("permit-" + processes.size());
+                Process old;
+                try (Lease permitOne = client.acquire(permit)) {
+                    old = run(released.with("--permits", "2"), servers, "60s", held);
+                    awaitPermitWaiter(client);
+                    assertThat(held).as("a third holder").doesNotExist();
+                }
+                assertThat(isGranted(held, WAKE_UP))
+                        .as("the old client gets the free permit")
+                        .isTrue();
+                assertThat(client.tryAcquire(permit.waitUpTo(Duration.ZERO))).isEmpty();
+                Files.delete(held);
+                assertThat(exitCode(old)).isZero();
+            }
+        }
+    }
+
+    /** The released CLI stands in for the ShedLock adapter of its release, which the CLI's jar does not contain. */
+    @ParameterizedTest
+    @ValueSource(strings = {"job:extension-1", "job:extension-2"})
+    void anOldExtensionLockKeepsANewTaskFromStarting(String name) throws Exception {
+        LockConfiguration job = new LockConfiguration(Instant.now(), "job", Duration.ofHours(1), Duration.ZERO);
+        try (Servers servers = Servers.start("redis");
+                LockClient client = LockProviders.open(servers.uri())) {
+            HoldfastLockProvider tasks = new HoldfastLockProvider(client);
+            for (Client released : releasesSince("1c57a5f")) {
+                Path held = directory.resolve("extension-" + processes.size());
+                Process old = run(released, name, servers, "60s", held);
+                assertThat(isGranted(held, Duration.ofMinutes(1))).isTrue();
+                assertThat(tasks.lock(job)).isEmpty();
+                Files.delete(held);
+                assertThat(exitCode(old)).isZero();
+                tasks.lock(job).orElseThrow().unlock();
+            }
         }
     }
 
@@ -296,8 +385,12 @@ class RollingUpgradeIT {
     }
 
     private Process run(Client version, Servers servers, String wait, Path tokenFile) throws IOException {
+        return run(version, LOCK, servers, wait, tokenFile);
+    }
+
+    private Process run(Client version, String name, Servers servers, String wait, Path tokenFile) throws IOException {
         List<String> arguments =
-                new ArrayList<>(List.of("run", "--name", LOCK, "--wait", wait, "--lease", LEASE_SECONDS + "s"));
+                new ArrayList<>(List.of("run", "--name", name, "--wait", wait, "--lease", LEASE_SECONDS + "s"));
         arguments.addAll(version.options());
         arguments.addAll(List.of(uri(version, servers), "--", "sh", "-c", HOLD, "sh", tokenFile.toString()));
         return start(version, arguments);
@@ -324,15 +417,19 @@ class RollingUpgradeIT {
         }
         Process waiter = run(version, servers, "60s", tokenFile);
         if (version.equals(PERMIT)) {
-            Wait.until(
-                    "the waiter has the queue lock",
-                    () -> observer.inspect(LOCK + "#queue")
-                            .flatMap(LockStatus::holder)
-                            .isPresent());
+            awaitPermitWaiter(observer);
         } else {
             Wait.until("the waiter is queued", () -> !waiters(observer).isEmpty());
         }
         return waiter;
+    }
+
+    private static void awaitPermitWaiter(LockClient observer) throws Exception {
+        Wait.until(
+                "the waiter has the queue lock",
+                () -> observer.inspect(LOCK + "#queue")
+                        .flatMap(LockStatus::holder)
+                        .isPresent());
     }
 
     /** A waiter of 584b18c joins no queue here, and shows only as a new subscriber. The holder may be an older one. */

@@ -69,6 +69,15 @@ class ZooKeeperLayoutIT extends SingleServerFixture {
     }
 
     @Test
+    void readerHasATildeBeforeItsOwnerIdAndLabel() throws Exception {
+        try (LockClient client = open(uri("/read"));
+                Lease lease = client.acquire(request("x").shared().label("batch"))) {
+            List<String> nodes = server.admin(admin -> admin.getChildren("/read/holdfast/x", false));
+            assertThat(nodes).singleElement().asString().matches("~[\\w-]{22}\\.R[0-9a-z]+\\.batch-lock-0000000000");
+        }
+    }
+
+    @Test
     void sharedCuratorPutsLocksBelowItsNamespace() throws Exception {
         try (CuratorFramework curator = curator(3000);
                 LockClient client = on(curator.usingNamespace("shared"));
