@@ -9,6 +9,10 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
+import io.etcd.jetcd.ByteSequence;
+import io.etcd.jetcd.Client;
+import io.etcd.jetcd.options.LeaseOption;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -34,7 +38,7 @@ class ShedLockBackendsIT {
             SimpleLock lock = new HoldfastLockProvider(client).lock(job).orElseThrow();
             LockStatus.Holder holder =
                     client.inspect("job").orElseThrow().holder().orElseThrow();
-            holder.remaining().ifPresent(left -> assertThat(left).isBetween(HOUR, HOUR.plusMinutes(1)));
+            assertThat(remaining(servers, "job", holder)).isBetween(HOUR, HOUR.plusMinutes(1));
 
             lock = lock.extend(HOUR.multipliedBy(2), Duration.ZERO).orElseThrow();
             // The revocation stands in for an expiry during an outage.
@@ -46,7 +50,7 @@ class ShedLockBackendsIT {
 
             LockStatus.Holder extension =
                     client.inspect("job:extension-1").orElseThrow().holder().orElseThrow();
-            extension.remaining().ifPresent(left -> assertThat(left).isGreaterThan(HOUR.plusMinutes(55)));
+            assertThat(remaining(servers, "job:extension-1", extension)).isGreaterThan(HOUR.plusMinutes(55));
             assertThat(client.revoke("job:extension-1", extension.id())).isTrue();
             assertThat(lock.extend(HOUR, Duration.ZERO)).isEmpty();
             Wait.until("the loss is logged", () -> !warnings.messages().isEmpty());
@@ -68,6 +72,23 @@ class ShedLockBackendsIT {
             SimpleLock lock = provider.lock(job).orElseThrow();
             lock.extend(HOUR, Duration.ZERO).orElseThrow().unlock();
             assertThat(warnings.messages()).hasSize(1).noneMatch(message -> message.contains(":test@"));
+        }
+    }
+
+    /** Returns how long the server keeps the lock. An inspection on etcd omits that time, so this reads the key's lease. */
+    private static Duration remaining(Servers servers, String name, LockStatus.Holder holder) throws Exception {
+        if (!servers.uri().startsWith("etcd:")) {
+            return holder.remaining().orElseThrow();
+        }
+        try (Client etcd = Client.builder()
+                .endpoints(servers.uri().replace("etcd:", "http:"))
+                .build()) {
+            ByteSequence key = ByteSequence.from("holdfast/lock/" + name + "/" + holder.id(), StandardCharsets.UTF_8);
+            long lease = etcd.getKVClient().get(key).get().getKvs().get(0).getLease();
+            return Duration.ofSeconds(etcd.getLeaseClient()
+                    .timeToLive(lease, LeaseOption.DEFAULT)
+                    .get()
+                    .getTTL());
         }
     }
 }
