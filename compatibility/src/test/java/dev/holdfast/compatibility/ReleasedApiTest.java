@@ -91,7 +91,7 @@ class ReleasedApiTest {
         assertThat(provider(words.get(0)).aliases()).containsAll(words.subList(1, words.size()));
     }
 
-    private static LockProvider provider(String scheme) {
+    static LockProvider provider(String scheme) {
         return LockProviders.all().stream()
                 .filter(candidate -> candidate.scheme().equals(scheme))
                 .findFirst()

@@ -262,9 +262,9 @@ final class SessionFactory {
     void shutDown(List<MySqlSession> idle, List<MySqlSession> busy) {
         long deadline = time.nanoTime() + CLOSE_TIMEOUT;
         List<CompletableFuture<Void>> closing = idle.stream()
-                .map(session -> CompletableFuture.runAsync(() -> close(session), time::execute))
+                .map(session -> CompletableFuture.runAsync(() -> close(session), SessionFactory::startCloser))
                 .toList();
-        busy.forEach(session -> time.execute(session::abort));
+        busy.forEach(session -> startCloser(session::abort));
         try {
             time.await(CompletableFuture.allOf(closing.toArray(CompletableFuture<?>[]::new)), deadline);
         } catch (InterruptedException e) {
@@ -272,9 +272,20 @@ final class SessionFactory {
         }
         for (int i = 0; i < idle.size(); i++) {
             if (!closing.get(i).isDone()) {
-                time.execute(idle.get(i)::abort);
+                startCloser(idle.get(i)::abort);
             }
         }
         source.close();
+    }
+
+    /** Runs a task without the client's executor, which has stopped if the client was closed while it connected. */
+    static void startCloser(Runnable task) {
+        try {
+            Thread closer = new Thread(task, "holdfast-mysql-close");
+            closer.setDaemon(true);
+            closer.start();
+        } catch (OutOfMemoryError noThread) {
+            task.run();
+        }
     }
 }

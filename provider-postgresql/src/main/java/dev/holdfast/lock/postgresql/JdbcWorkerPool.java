@@ -340,7 +340,12 @@ final class JdbcWorkerPool {
     void close() {
         mutex.run(() -> closed = true);
         fail(mutex.get(this::takeAll), PostgresErrors.notSent(source.server(), "the client is closed"));
-        active.forEach(session -> time.execute(session::cancel));
         source.close();
+        for (PostgresSession session : active) {
+            // The executor and the timers have already stopped if the client was closed while it connected.
+            Thread closer = new Thread(session::cancel, "holdfast-postgresql-close");
+            closer.setDaemon(true);
+            closer.start();
+        }
     }
 }
