@@ -110,17 +110,18 @@ final class FailoverSelector implements MemberSelector {
         if (connection == null
                 || now - lastUseAt[current] > IDLE_TIMEOUT
                 || connection.isDead()
-                || (connection.client().wasLoginRejected() && !isCurrent(logins[current]))) {
+                || isOutdated(logins[current], connection.client())) {
             return Optional.empty();
         }
         lastUseAt[current] = now;
         return Optional.of(connection);
     }
 
-    /** Compares the parts, because on JDK 17 a record's own equals() pins its class loader. */
-    private boolean isCurrent(Credentials login) {
+    /** A previous user may lose its permissions although its login still succeeds. */
+    private boolean isOutdated(Credentials login, MemberClient client) {
         Credentials latest = settings.credentials().current();
-        return latest.user().equals(login.user()) && latest.password().equals(login.password());
+        return !latest.user().equals(login.user())
+                || (client.wasLoginRejected() && !latest.password().equals(login.password()));
     }
 
     /** Replaces the connection to the current member. The result is empty after {@link #close}. */

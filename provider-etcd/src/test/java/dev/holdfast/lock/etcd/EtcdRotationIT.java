@@ -15,6 +15,7 @@ import dev.holdfast.lock.tck.nodes.CertificateAuthority.Identity;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import io.etcd.jetcd.Auth;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import java.io.IOException;
@@ -25,6 +26,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -84,6 +86,47 @@ class EtcdRotationIT {
             assertThatThrownBy(() -> holder.acquire(LOCK.waitForever()))
                     .isInstanceOf(LockRefusedException.class)
                     .hasMessageContaining("authentication failed");
+        }
+    }
+
+    /** The previous user can still log in, so only its requests are rejected. */
+    @Test
+    void holderAndWaiterOutliveThePermissionsOfThePreviousUser() throws Exception {
+        ByteSequence root = TestCluster.bytes("root");
+        try (TestCluster server = TestCluster.of(1, "--bcrypt-cost=4");
+                Clients clients = new Clients()) {
+            try (Client admin = TestCluster.client(server.nodes())) {
+                Auth auth = admin.getAuthClient();
+                EtcdSecurityIT.user(auth, "root", "root", "root");
+                auth.userAdd(TestCluster.bytes("blue"), root).get();
+                auth.userGrantRole(TestCluster.bytes("blue"), root).get();
+                auth.authEnable().get();
+            }
+            AtomicInteger reads = new AtomicInteger();
+            LockOptions.Builder options = clients.route(server.nodes()).options();
+            LockClient client = clients.open(options.credentials(
+                            () -> new Credentials(reads.incrementAndGet() == 1 ? "blue" : "root", "root"))
+                    .build());
+            LockClient rival = clients.open(
+                    options.credentials(() -> new Credentials("root", "root")).build());
+            Lease held = client.acquire(LOCK);
+            Lease taken = rival.acquire(LockRequest.of("y"));
+            var waiter = client.acquireAsync(LockRequest.of("y").waitForever());
+            Wait.until("the client has read the next user", () -> reads.get() > 1);
+            Clients.awaitRenewal(held);
+
+            try (Client admin = TestCluster.clientBuilder(server.nodes())
+                    .user(root)
+                    .password(root)
+                    .build()) {
+                admin.getAuthClient()
+                        .userRevokeRole(TestCluster.bytes("blue"), root)
+                        .get();
+            }
+
+            assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
+            taken.close();
+            assertThat(waiter.get(20, TimeUnit.SECONDS).release()).isEqualTo(ReleaseOutcome.RELEASED);
         }
     }
 

@@ -24,6 +24,7 @@ import java.util.stream.Collectors;
 import org.postgresql.Driver;
 import org.postgresql.PGConnection;
 import org.postgresql.PGProperty;
+import org.postgresql.core.BaseConnection;
 
 /** Opens and pools connections with the PostgreSQL driver, for a client that is configured by a URI. */
 final class DriverSource implements ConnectionSource {
@@ -113,12 +114,23 @@ final class DriverSource implements ConnectionSource {
     @Override
     public Connection borrow() throws SQLException {
         for (Idle next; (next = idle.pollFirst()) != null; ) {
-            if (time.nanoTime() - next.since() < CHECK_AFTER || isOpen(next.connection())) {
+            if (!hasCurrentUser(next.connection())) {
+                ConnectionSource.closeQuietly(next.connection());
+            } else if (time.nanoTime() - next.since() < CHECK_AFTER || isOpen(next.connection())) {
                 return next.connection();
+            } else {
+                ConnectionSource.abort(next.connection());
             }
-            ConnectionSource.abort(next.connection());
         }
         return connect();
+    }
+
+    /** The connections of a dropped role stay open without privileges, so a previous user's must not be reused. */
+    private boolean hasCurrentUser(Connection connection) {
+        return ((BaseConnection) connection)
+                .getQueryExecutor()
+                .getUser()
+                .equals(credentials.current().user());
     }
 
     @Override

@@ -11,6 +11,7 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
@@ -18,6 +19,7 @@ import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.spi.support.CredentialsCache;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
@@ -27,6 +29,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -281,5 +284,45 @@ class PostgresConfigurationIT extends SchemaPerTest {
         assertThatThrownBy(() -> client.acquire(LockRequest.of("z").waitForever()))
                 .isInstanceOf(LockRefusedException.class)
                 .hasMessageNotContaining("second");
+    }
+
+    /** A secret store issues a new role and later drops the previous one, whose connections stay open. */
+    @Test
+    void leaseSurvivesTheDropOfThePreviousUser() throws Exception {
+        client().close();
+        String blue = schema + "_blue";
+        String green = schema + "_green";
+        for (String role : List.of(blue, green)) {
+            server.run("CREATE ROLE " + role + " LOGIN PASSWORD 'x' IN ROLE pg_read_all_data, pg_write_all_data");
+        }
+        // The test takes the place of the client's periodic refresh.
+        class Login implements CredentialsCache, Supplier<Credentials> {
+            volatile String user = blue;
+
+            @Override
+            public Credentials current() {
+                return new Credentials(user, "x");
+            }
+
+            @Override
+            public Credentials get() {
+                return current();
+            }
+        }
+        Login login = new Login();
+        LockBackend backend = backend(server.options().credentials(login));
+        TestAttempt attempt = TestAttempt.of("x");
+        Hold hold = grant(backend, attempt);
+
+        login.user = green;
+        server.run("DROP ROLE " + blue);
+
+        assertThat(hold.renew(attempt.lease(), soon())).isInstanceOf(HoldState.Held.class);
+        assertThat(grant(backend, TestAttempt.of("y")).release(soon())).isEqualTo(ReleaseOutcome.RELEASED);
+        Wait.until(
+                "the dropped role has no connection",
+                () -> server.number(
+                                "SELECT count(*) FROM pg_stat_activity WHERE usesysid IS NOT NULL AND usename IS NULL")
+                        == 0);
     }
 }
