@@ -219,8 +219,11 @@ final class ContenderQueue {
             QueueView view = response.value();
             if (view.status() == QueueView.Status.MISSING) {
                 contenders.discard(contender);
+                // Another member may have released the hold, and a plain release would then report a loss.
                 throw new BackendException(
-                        Kind.UNAVAILABLE, "The holder's key or the next waiter's lease no longer exists", null);
+                        response.duplicated() ? Kind.UNCLEAR : Kind.UNAVAILABLE,
+                        "The holder's key or the next waiter's lease no longer exists",
+                        null);
             }
             DelayMarker marker = holder.marker();
             if (marker != null) {

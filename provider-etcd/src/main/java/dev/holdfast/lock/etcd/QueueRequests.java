@@ -27,6 +27,7 @@ final class QueueRequests {
     /** The most keys that one read lists per range. A contender with more predecessors reads again later. */
     private static final int MAX_LISTED = 128;
 
+    /** The result has the key and its revisions. etcd 3.7 omits the lease as well as the value. */
     private static final GetOption KEY_ONLY =
             GetOption.builder().withKeysOnly(true).build();
 
@@ -78,7 +79,7 @@ final class QueueRequests {
             operations.add(put(marker.key(), markerLease.markerValue(), markerLease.id()));
         }
 
-        List<Op> findKey = List.of(Op.get(contender.key(), KEY_ONLY));
+        List<Op> findKey = List.of(Op.get(contender.key(), GetOption.DEFAULT));
         return connection
                 .transactions()
                 .commit(new Transaction(holder == null ? 0 : holder.token(), conditions, operations, findKey))

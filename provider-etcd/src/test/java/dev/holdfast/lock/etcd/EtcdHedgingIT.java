@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
@@ -12,6 +14,7 @@ import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.api.RequestOp;
 import io.etcd.jetcd.api.TxnRequest;
+import io.etcd.jetcd.api.TxnResponse;
 import io.etcd.jetcd.options.LeaseOption;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -22,9 +25,11 @@ import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a request is repeated at another member. Two connections to one server stand in for two members. */
@@ -85,6 +90,113 @@ class EtcdHedgingIT extends SingleMemberFixture {
                 holder.resume.complete(null);
                 backend.close();
             }
+        }
+    }
+
+    @Test
+    void repeatedHandoffFindsItsKeyAlthoughKeysOnlyReadsOmitTheLease() throws Exception {
+        handOffTwice(
+                "hedged-found",
+                false,
+                handoff -> assertThat(handoff)
+                        .succeedsWithin(Duration.ofSeconds(20))
+                        .isNotInstanceOf(AcquireResult.Busy.class));
+    }
+
+    /** After any other failure the engine sends a plain release, which would report the released lock as lost. */
+    @Test
+    void repeatedHandoffThatFindsNoKeyHasAnUnknownOutcome() throws Exception {
+        handOffTwice(
+                "hedged-missing",
+                true,
+                handoff -> assertThat(handoff)
+                        .failsWithin(Duration.ofSeconds(20))
+                        .withThrowableThat()
+                        .havingRootCause()
+                        .isInstanceOfSatisfying(
+                                BackendException.class,
+                                e -> assertThat(e.kind()).isEqualTo(BackendException.Kind.UNCLEAR)));
+    }
+
+    /** The first member executes a handoff and does not respond, so the second one receives the same request. */
+    private void handOffTwice(String name, boolean revokeNext, Consumer<CompletableFuture<AcquireResult>> check)
+            throws Exception {
+        ResponseHolder holder = new ResponseHolder();
+        try (Client healthy = TestCluster.clientBuilder(server.nodes())
+                        .interceptor(new LeaseOmitter())
+                        .build();
+                Client slow = TestCluster.clientBuilder(server.nodes())
+                        .interceptor(holder)
+                        .build()) {
+            var members = new TwoMembers(Proxies.withService(healthy, "getKVClient", slow.getKVClient()), healthy);
+            EtcdBackend backend = EtcdBackend.open(members, EtcdSettings.read(server.options("")), Wait.TIME);
+            try {
+                Hold hold = Clients.granted(backend, TestAttempt.of(name));
+                // A handoff needs an idle lease.
+                Clients.release(Clients.granted(backend, TestAttempt.of(name + "-idle")));
+                members.current = members.first;
+                holder.holding = true;
+
+                TestAttempt next = TestAttempt.of(name);
+                var handoff = Background.start(() -> backend.releaseAndQueue(hold, next, Wait.inMillis(6000)));
+                Wait.until(
+                        "the first member has executed the handoff",
+                        () -> server.contenders(name).get(0).getKey().toString().endsWith(next.id()));
+                if (revokeNext) {
+                    long lease = server.contenders(name).get(0).getLease();
+                    server.admin(etcd -> etcd.getLeaseClient().revoke(lease));
+                }
+                check.accept(handoff);
+            } finally {
+                holder.resume.complete(null);
+                backend.close();
+            }
+        }
+    }
+
+    /** Imitates etcd 3.7, which omits the lease from the result of a keys-only read. */
+    private static final class LeaseOmitter implements ClientInterceptor {
+        @Override
+        public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+            return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
+                private volatile Q request;
+
+                @Override
+                public void sendMessage(Q message) {
+                    request = message;
+                    super.sendMessage(message);
+                }
+
+                @Override
+                public void start(Listener<R> listener, Metadata headers) {
+                    super.start(
+                            new SimpleForwardingClientCallListener<>(listener) {
+                                @Override
+                                @SuppressWarnings("unchecked") // R is TxnResponse.
+                                public void onMessage(R message) {
+                                    super.onMessage(
+                                            message instanceof TxnResponse txn
+                                                    ? (R) omitLeases((TxnRequest) request, txn)
+                                                    : message);
+                                }
+                            },
+                            headers);
+                }
+            };
+        }
+
+        private static TxnResponse omitLeases(TxnRequest request, TxnResponse response) {
+            List<RequestOp> operations = response.getSucceeded() ? request.getSuccessList() : request.getFailureList();
+            TxnResponse.Builder result = response.toBuilder();
+            for (int i = 0; i < operations.size(); i++) {
+                if (operations.get(i).getRequestRange().getKeysOnly()) {
+                    result.getResponsesBuilder(i)
+                            .getResponseRangeBuilder()
+                            .getKvsBuilderList()
+                            .forEach(key -> key.clearLease());
+                }
+            }
+            return result.build();
         }
     }
 
