@@ -25,14 +25,14 @@ final class UnresolvedCreates {
     private final CuratorClient client;
     private final SessionManager sessions;
     private final ZooKeeperNames names;
-    private final CleanupPipeline<Response<Boolean>> pipeline;
+    private final CleanupPipeline<Response<Void>> pipeline;
     private final ConcurrentMap<String, CreateRequest> byOwnerId = new ConcurrentHashMap<>();
 
     UnresolvedCreates(
             CuratorClient client,
             SessionManager sessions,
             ZooKeeperNames names,
-            CleanupPipeline<Response<Boolean>> pipeline) {
+            CleanupPipeline<Response<Void>> pipeline) {
         this.client = client;
         this.sessions = sessions;
         this.names = names;
@@ -91,17 +91,20 @@ final class UnresolvedCreates {
         return runInPipeline(attempt, deadline, () -> findAndDelete(session, attempt)) && get(attempt.id()) == null;
     }
 
-    /** Deletes every znode of an acquisition, and returns whether there was one. */
-    boolean deleteNodes(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        var deleted = findAndDelete(sessions.session(deadline), attempt);
-        return sessions.value(sessions.await(deleted, deadline, "delete"), "delete");
+    /** Deletes every znode of an acquisition. */
+    void deleteNodes(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
+        Response<Void> response =
+                sessions.await(findAndDelete(sessions.session(deadline), attempt), deadline, "delete");
+        if (!response.isOk()) {
+            throw ZooKeeperErrors.failed(sessions.servers(), "delete", response.code());
+        }
     }
 
     /** Returns true if the cleanup has succeeded, and false if it is in flight. */
     private boolean runInPipeline(
-            AcquireAttempt attempt, long deadline, Supplier<CompletableFuture<Response<Boolean>>> cleanup)
+            AcquireAttempt attempt, long deadline, Supplier<CompletableFuture<Response<Void>>> cleanup)
             throws BackendException, InterruptedException {
-        Response<Boolean> response = pipeline.run(attempt.id(), deadline, () -> sessions.watch(cleanup.get()))
+        Response<Void> response = pipeline.run(attempt.id(), deadline, () -> sessions.watch(cleanup.get()))
                 .getNow(null);
         if (response != null && !response.isOk()) {
             throw ZooKeeperErrors.failed(sessions.servers(), "delete", response.code());
@@ -109,8 +112,8 @@ final class UnresolvedCreates {
         return response != null;
     }
 
-    /** Lists the queue and deletes the acquisition's znodes, without blocking. The value tells whether one existed. */
-    private CompletableFuture<Response<Boolean>> findAndDelete(Session session, AcquireAttempt attempt) {
+    /** Lists the queue and deletes the acquisition's znodes, without blocking. */
+    private CompletableFuture<Response<Void>> findAndDelete(Session session, AcquireAttempt attempt) {
         // Check before listing: a create that already has its response ran before the listing or never runs.
         // Only a shared client repeats requests. An owned one sent the create first, even if an error lost the
         // response.
@@ -120,30 +123,26 @@ final class UnresolvedCreates {
         String parent = names.parent(attempt.name());
         var deleted = session.latestChildren(parent).thenCompose(listing -> {
             Code code = listing.code() == Code.NONODE ? Code.OK : listing.code();
-            var all = CompletableFuture.completedFuture(new Response<>(code, false));
+            var all = CompletableFuture.completedFuture(new Response<Void>(code, null));
             for (String node :
                     ZooKeeperNames.ownedBy(attempt, Objects.requireNonNullElse(listing.value(), List.of()))) {
-                all = all.thenCombine(delete(session, parent + "/" + node), UnresolvedCreates::combine);
+                all = all.thenCombine(
+                        delete(session, parent + "/" + node), (earlier, later) -> earlier.isOk() ? later : earlier);
             }
             return all;
         });
         return settled ? resolve(attempt, deleted) : deleted;
     }
 
-    /** Returns the first failure, or else a response that has deleted a znode. */
-    private static Response<Boolean> combine(Response<Boolean> earlier, Response<Boolean> later) {
-        return !earlier.isOk() || (later.isOk() && Boolean.TRUE.equals(earlier.value())) ? earlier : later;
-    }
-
-    private static CompletableFuture<Response<Boolean>> delete(Session session, String path) {
+    private static CompletableFuture<Response<Void>> delete(Session session, String path) {
         return session.delete(path)
-                .thenApply(response ->
-                        new Response<>(response.code() == Code.NONODE ? Code.OK : response.code(), response.isOk()));
+                .thenApply(
+                        response -> new Response<>(response.code() == Code.NONODE ? Code.OK : response.code(), null));
     }
 
     /** Forgets the acquisition once its last znode has been deleted. */
-    private CompletableFuture<Response<Boolean>> resolve(
-            AcquireAttempt attempt, CompletableFuture<Response<Boolean>> deleted) {
+    private CompletableFuture<Response<Void>> resolve(
+            AcquireAttempt attempt, CompletableFuture<Response<Void>> deleted) {
         return deleted.thenApply(response -> {
             CreateRequest request = response.isOk() ? byOwnerId.remove(attempt.id()) : null;
             if (request != null) {

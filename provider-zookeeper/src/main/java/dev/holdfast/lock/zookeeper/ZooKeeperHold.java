@@ -66,7 +66,8 @@ final class ZooKeeperHold implements Hold {
     public ReleaseOutcome release(long deadline) throws BackendException, InterruptedException {
         boolean deleted = context.releaser().release(node, withMarker, deadline);
         if (context.unresolved().get(attempt.id()) != null) {
-            deleted |= context.unresolved().deleteNodes(attempt, deadline);
+            // A duplicate znode was never granted the lock, so it does not change the outcome.
+            context.unresolved().deleteNodes(attempt, deadline);
         }
         return deleted ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
     }

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.zookeeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.holdfast.lock.Lease;
@@ -8,11 +9,16 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.support.NameHashing;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,6 +36,7 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
 import org.apache.curator.utils.ZookeeperFactory;
 import org.apache.zookeeper.AsyncCallback;
+import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
@@ -266,6 +273,35 @@ class ZooKeeperLockIT extends SingleServerFixture {
                 LockClient client = open();
                 Lease held = alias.acquire(request(name()))) {
             assertThat(client.tryAcquire(request(held.name()))).isEmpty();
+        }
+    }
+
+    /** A shared Curator client can repeat a create, which leaves a second znode with the same owner ID. */
+    @Test
+    void duplicateNodeDoesNotHideALossFromTheRelease() throws Exception {
+        TestAttempt attempt = TestAttempt.of(name(), SESSION);
+        String parent = "/holdfast/" + attempt.name();
+        try (Link link = link();
+                CuratorFramework curator = curator(20_000)) {
+            LockBackend backend = new ZooKeeperLockProvider()
+                    .open(LockOptions.parse("zookeeper://" + LockOptions.show(link.address())), Wait.TIME);
+            try {
+                link.hold();
+                assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(100)))
+                        .isInstanceOf(BackendException.class);
+                link.mend();
+                var granted = (AcquireResult.Granted) backend.acquire(attempt, Wait.inMillis(10_000));
+                String held = curator.getChildren().forPath(parent).get(0);
+                curator.create()
+                        .withMode(CreateMode.EPHEMERAL_SEQUENTIAL)
+                        .forPath(parent + "/" + attempt.id() + "-lock-");
+                curator.delete().forPath(parent + "/" + held);
+
+                assertThat(granted.hold().release(Wait.inMillis(10_000))).isEqualTo(ReleaseOutcome.NOT_HELD);
+                assertThat(contenders(attempt.name())).isZero();
+            } finally {
+                backend.close();
+            }
         }
     }
 }
