@@ -22,11 +22,6 @@ final class ContenderQueue {
     /** Tells the engine that the lock is taken or the position is lost, and that it need not pause before a retry. */
     static final AcquireResult BUSY = new AcquireResult.Busy(Duration.ZERO);
 
-    /** A client keeps this many queue positions per second of their lease length, which is 512 requests per second. */
-    static final int POSITIONS_PER_LEASE_SECOND = 64;
-
-    static final int MIN_POSITIONS = 256;
-
     private final RequestRunner requests;
     private final LeasePool leasePool;
     private final LockDelay lockDelay;
@@ -82,8 +77,9 @@ final class ContenderQueue {
         return !limitsPositions
                 || contenders.queuedCount()
                         < Math.max(
-                                MIN_POSITIONS,
-                                POSITIONS_PER_LEASE_SECOND * attempt.lease().toSeconds());
+                                EtcdGuarantees.MIN_POSITIONS,
+                                EtcdGuarantees.POSITIONS_PER_LEASE_SECOND
+                                        * attempt.lease().toSeconds());
     }
 
     /** Returns the token of the oldest contender that conflicts with the attempt, or 0 if there is none. */

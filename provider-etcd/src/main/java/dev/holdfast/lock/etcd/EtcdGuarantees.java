@@ -28,6 +28,11 @@ import java.util.stream.Collectors;
  */
 record EtcdGuarantees(
         int members, int configuredMembers, List<EtcdVersion> versions, DelayState lockDelay, boolean limitsPositions) {
+    /** A client keeps this many queue positions per second of their lease length, which is 512 requests per second. */
+    static final int POSITIONS_PER_LEASE_SECOND = 64;
+
+    static final int MIN_POSITIONS = 256;
+
     /** Whether this client's locks are protected by the lock delay. */
     enum DelayState {
         ACTIVE,
@@ -114,8 +119,8 @@ record EtcdGuarantees(
         applyVersions(claims, reasons);
         applyLockDelay(claims, reasons);
         if (limitsPositions) {
-            reasons.add(Observed.ASSUMED + "the client keeps at most " + ContenderQueue.POSITIONS_PER_LEASE_SECOND
-                    + " queue positions per second of the lease, or " + ContenderQueue.MIN_POSITIONS
+            reasons.add(Observed.ASSUMED + "the client keeps at most " + POSITIONS_PER_LEASE_SECOND
+                    + " queue positions per second of the lease, or " + MIN_POSITIONS
                     + " if that is more; further waiters are not served in FIFO order, unless require=fifo is set");
         }
         return Observed.of(claims, reasons);

@@ -81,7 +81,7 @@ class EtcdLivenessIT extends SingleMemberFixture {
         Lease released = other.acquire(LockRequest.of("released"));
         Lease passedOn = other.acquire(LockRequest.of("passed-on"));
         List<Place> positions = new ArrayList<>();
-        for (int i = 0; i < ContenderQueue.MIN_POSITIONS; i++) {
+        for (int i = 0; i < EtcdGuarantees.MIN_POSITIONS; i++) {
             positions.add(place(backend.acquire(TestAttempt.of("busy", LEASE), Wait.inMillis(20_000))));
         }
         Lease reader = other.acquire(LockRequest.of("read").shared());
@@ -124,7 +124,7 @@ class EtcdLivenessIT extends SingleMemberFixture {
         LockBackend backend = clients.backend(new EtcdLockProvider(), server.options("/fifo?require=fifo"));
         other.acquire(LockRequest.of("busy"));
         other.acquire(LockRequest.of("last"));
-        for (int i = 0; i < ContenderQueue.MIN_POSITIONS; i++) {
+        for (int i = 0; i < EtcdGuarantees.MIN_POSITIONS; i++) {
             place(backend.acquire(TestAttempt.of("busy", LEASE), Wait.inMillis(20_000)));
         }
         place(backend.acquire(TestAttempt.of("last", LEASE), Wait.inMillis(20_000)));
