@@ -1,6 +1,6 @@
 package dev.holdfast.lock.redis;
 
-import static dev.holdfast.lock.redis.RedisLockStore.utf8;
+import static dev.holdfast.lock.redis.client.RedisScript.utf8;
 
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;

@@ -1,6 +1,6 @@
 package dev.holdfast.lock.redis;
 
-import static dev.holdfast.lock.redis.RedisLockStore.utf8;
+import static dev.holdfast.lock.redis.client.RedisScript.utf8;
 
 import dev.holdfast.lock.redis.client.RedisConnector.Outcome;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
@@ -18,6 +18,13 @@ import org.jspecify.annotations.Nullable;
  * @param anyMode the script whose second key is a reader list, or the lock again for an exclusive holder
  */
 record RedisHoldScript(RedisScript exclusive, RedisScript anyMode) {
+    static final RedisScript RENEW_ANY_MODE =
+            new RedisScript(RedisHoldScript.class, "renew", 2, "readers", "shared-renew").withPriority();
+    static final RedisScript CHECK_ANY_MODE =
+            new RedisScript(RedisHoldScript.class, "check", 2, "readers", "shared-check");
+    static final RedisScript RELEASE_ANY_MODE = new RedisScript(
+            RedisHoldScript.class, "release", 2, "waiters", "readers", "shared-queue", "shared-release");
+
     /**
      * The holder that an operation concerns.
      *

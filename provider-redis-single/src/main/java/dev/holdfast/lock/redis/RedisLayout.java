@@ -54,12 +54,14 @@ enum RedisLayout {
 
     RedisLayout(String scriptPrefix, RedisScript acquire, RedisScript release) {
         this.acquire = acquire;
-        this.release = new RedisHoldScript(release, RedisReaders.RELEASE);
+        this.release = new RedisHoldScript(release, RedisHoldScript.RELEASE_ANY_MODE);
         handoff = new RedisScript(RedisLayout.class, scriptPrefix + "handoff", 2, "server", "grant");
         renew = new RedisHoldScript(
-                new RedisScript(RedisLayout.class, scriptPrefix + "renew", 1).withPriority(), RedisReaders.RENEW);
+                new RedisScript(RedisLayout.class, scriptPrefix + "renew", 1).withPriority(),
+                RedisHoldScript.RENEW_ANY_MODE);
         expire = new RedisScript(RedisLayout.class, scriptPrefix + "expire", 1);
-        check = new RedisHoldScript(new RedisScript(RedisLayout.class, scriptPrefix + "check", 1), RedisReaders.CHECK);
+        check = new RedisHoldScript(
+                new RedisScript(RedisLayout.class, scriptPrefix + "check", 1), RedisHoldScript.CHECK_ANY_MODE);
         inspect = new RedisScript(RedisLayout.class, scriptPrefix + "inspect", 1);
     }
 

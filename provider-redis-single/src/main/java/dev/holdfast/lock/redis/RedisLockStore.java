@@ -1,5 +1,7 @@
 package dev.holdfast.lock.redis;
 
+import static dev.holdfast.lock.redis.client.RedisScript.utf8;
+
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.redis.RedisHoldScript.Call;
 import dev.holdfast.lock.redis.RedisHoldScript.Owner;
@@ -12,7 +14,6 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.RenewTogether.Renewal;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -144,9 +145,5 @@ final class RedisLockStore {
 
     static byte[] millis(Duration duration) {
         return utf8(Long.toString(duration.toMillis()));
-    }
-
-    static byte[] utf8(String text) {
-        return text.getBytes(StandardCharsets.UTF_8);
     }
 }

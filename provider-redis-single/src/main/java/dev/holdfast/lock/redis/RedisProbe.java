@@ -108,7 +108,7 @@ record RedisProbe(
             throws BackendException, InterruptedException {
         for (int tries = 1; ; tries++) {
             try {
-                return connector.run(PROBE, deadline, RedisLockStore.utf8(keys.probe(connector.anySlot())));
+                return connector.run(PROBE, deadline, RedisScript.utf8(keys.probe(connector.anySlot())));
             } catch (BackendException e) {
                 if (connector.topology() != RedisTopology.CLUSTER
                         || !RedisErrors.errorResponse(e).matches("(?s)(ASK|MOVED) .*")) {

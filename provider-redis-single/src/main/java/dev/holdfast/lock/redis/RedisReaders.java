@@ -13,10 +13,7 @@ final class RedisReaders {
     /** The start of the ID under which a group of readers holds a lock. Also defined in readers.lua. */
     static final String GROUP_PREFIX = "shared.";
 
-    static final RedisScript RENEW = script("renew", "readers", "shared-renew").withPriority();
-    static final RedisScript CHECK = script("check", "readers", "shared-check");
-    static final RedisScript RELEASE = script("release", "waiters", "readers", "shared-queue", "shared-release");
-    static final RedisScript INSPECT = script("inspect", "readers", "shared-inspect");
+    static final RedisScript INSPECT = new RedisScript(RedisReaders.class, "inspect", 2, "readers", "shared-inspect");
 
     private static final RedisScript ACQUIRE = new RedisScript(
             RedisReaders.class, "shared-acquire", 3, "server", "grant", "waiters", "take", "readers", "shared-queue");
@@ -30,10 +27,6 @@ final class RedisReaders {
 
     /** What refused each waiting attempt last. An attempt is forgotten when the engine drops it, however it ends. */
     private final Map<AcquireAttempt, String> refusedBy = Collections.synchronizedMap(new WeakHashMap<>());
-
-    private static RedisScript script(String name, String... includes) {
-        return new RedisScript(RedisReaders.class, name, 2, includes);
-    }
 
     /** Sends one request, and returns a response of take.lua. */
     Reply send(RedisAcquirer acquirer, AcquireAttempt attempt, long deadline)

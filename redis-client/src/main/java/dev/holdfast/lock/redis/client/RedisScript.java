@@ -34,11 +34,11 @@ public final class RedisScript {
     private RedisScript(String name, int keys, byte[] source, boolean priority) {
         this.name = name;
         this.keyCount = keys;
-        this.keys = ascii(Integer.toString(keys));
+        this.keys = utf8(Integer.toString(keys));
         this.source = source;
         this.priority = priority;
         try {
-            sha = ascii(
+            sha = utf8(
                     HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(source)));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException(e);
@@ -76,8 +76,9 @@ public final class RedisScript {
         }
     }
 
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
+    /** Encodes a key or an argument. */
+    public static byte[] utf8(String text) {
+        return text.getBytes(StandardCharsets.UTF_8);
     }
 
     /** Returns the number of keys. */

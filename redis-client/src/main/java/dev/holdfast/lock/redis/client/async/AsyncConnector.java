@@ -1,5 +1,7 @@
 package dev.holdfast.lock.redis.client.async;
 
+import static dev.holdfast.lock.redis.client.RedisScript.utf8;
+
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
@@ -180,10 +182,6 @@ public final class AsyncConnector implements NodeConnector {
     @Override
     public void publish(String channel, long deadline) throws BackendException, InterruptedException {
         exchange("PUBLISH", List.<byte[][]>of(new byte[][] {utf8("PUBLISH"), utf8(channel), utf8("")}), deadline);
-    }
-
-    private static byte[] utf8(String text) {
-        return text.getBytes(StandardCharsets.UTF_8);
     }
 
     private static String text(@Nullable Object response) {
