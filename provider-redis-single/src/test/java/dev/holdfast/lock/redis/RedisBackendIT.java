@@ -17,51 +17,12 @@ import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.params.SetParams;
 
 /** Tests the backend on a healthy server whose keys other applications may modify. */
-class RedisBackendIT {
-    private static final Duration LEASE = Duration.ofSeconds(30);
-
-    private final TestServer server = TestServer.shared();
-    private final List<LockBackend> opened = new ArrayList<>();
-    private final LockBackend backend = open("");
-    private final LockBackend other = open("");
-
-    private LockBackend open(String query) {
-        try {
-            LockBackend b = new RedisLockProvider().open(server.options(query), Wait.TIME);
-            opened.add(b);
-            return b;
-        } catch (BackendException e) {
-            throw new AssertionError(e);
-        }
-    }
-
-    @AfterEach
-    void close() {
-        opened.forEach(LockBackend::close);
-    }
-
-    private static long deadline() {
-        return Wait.inMillis(2000);
-    }
-
-    private static Hold granted(LockBackend by, TestAttempt attempt) throws Exception {
-        AcquireResult result = by.acquire(attempt, deadline());
-        assertThat(result).isInstanceOf(AcquireResult.Granted.class);
-        return ((AcquireResult.Granted) result).hold();
-    }
-
-    private static Duration busy(LockBackend by, TestAttempt attempt) throws Exception {
-        AcquireResult result = by.acquire(attempt, deadline());
-        assertThat(result).isInstanceOf(AcquireResult.Busy.class);
-        return ((AcquireResult.Busy) result).retryAfter();
-    }
-
+class RedisBackendIT extends BackendFixture {
     private static long token(Hold hold) {
         return hold.token().orElseThrow();
     }

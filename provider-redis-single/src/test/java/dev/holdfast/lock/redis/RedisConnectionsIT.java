@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
@@ -19,7 +18,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -27,45 +25,7 @@ import redis.clients.jedis.args.ClientType;
 import redis.clients.jedis.params.ClientKillParams;
 
 /** Tests how the backend uses connections and the server's script cache. */
-class RedisConnectionsIT {
-    private static final Duration LEASE = Duration.ofSeconds(30);
-
-    private final TestServer server = TestServer.shared();
-    private final List<LockBackend> opened = new ArrayList<>();
-    private final LockBackend backend = open("");
-    private final LockBackend other = open("");
-
-    private LockBackend open(String query) {
-        try {
-            LockBackend b = new RedisLockProvider().open(server.options(query), Wait.TIME);
-            opened.add(b);
-            return b;
-        } catch (BackendException e) {
-            throw new AssertionError(e);
-        }
-    }
-
-    @AfterEach
-    void close() {
-        opened.forEach(LockBackend::close);
-    }
-
-    private static long deadline() {
-        return Wait.inMillis(2000);
-    }
-
-    private static Hold granted(LockBackend by, TestAttempt attempt) throws Exception {
-        AcquireResult result = by.acquire(attempt, deadline());
-        assertThat(result).isInstanceOf(AcquireResult.Granted.class);
-        return ((AcquireResult.Granted) result).hold();
-    }
-
-    private static Duration busy(LockBackend by, TestAttempt attempt) throws Exception {
-        AcquireResult result = by.acquire(attempt, deadline());
-        assertThat(result).isInstanceOf(AcquireResult.Busy.class);
-        return ((AcquireResult.Busy) result).retryAfter();
-    }
-
+class RedisConnectionsIT extends BackendFixture {
     @Test
     void aGrantAndAReleaseAreOneRequestEach() throws Exception {
         granted(backend, TestAttempt.of("warm")).release(deadline());

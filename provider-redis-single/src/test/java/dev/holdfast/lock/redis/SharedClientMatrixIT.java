@@ -37,12 +37,6 @@ class SharedClientMatrixIT {
         DEPLOYMENTS.clear();
     }
 
-    @ParameterizedTest(name = "{0} on {1}")
-    @CsvSource({"Lettuce, SINGLE", "Lettuce, SENTINEL", "Redisson, CLUSTER", "RedisClusterClient, CLUSTER"})
-    void currentVersions(String type, String topology) throws Exception {
-        run(SharedClientScenario.class, loader(type, CURRENT), type, topology, false, healthyServers(topology));
-    }
-
     @ParameterizedTest(name = "{0} {1} on {2}")
     @MethodSource({"lettuce", "redisson", "jedis"})
     void allVersions(String type, String version, String topology) throws Exception {
