@@ -12,10 +12,10 @@ import java.lang.annotation.Target;
  * Runs a bean method under a distributed lock. {@link CurrentLock} gives the method its lease and fencing token.
  *
  * <p>The lock is acquired before the method's transaction begins. It is released when the method has returned, the
- * transactions that it ran in have completed, and any returned {@code CompletionStage} has completed. If the lease is
- * lost before a commit, the transaction rolls back and the call throws {@link LeaseLostException}. A later loss throws
- * it with {@link LeaseLostException#isCommitted()} set. Nested annotated calls are reentrant. As with
- * {@code @Transactional}, calls on {@code this} bypass the annotation.
+ * transactions that it ran in have completed, and any returned {@code CompletionStage} has completed. If a loss is
+ * found before a commit, the transaction rolls back and the call throws {@link LeaseLostException}. If it is found
+ * later, even by the release, the exception has {@link LeaseLostException#isCommitted()} set. Nested annotated calls are
+ * reentrant. As with {@code @Transactional}, calls on {@code this} bypass the annotation.
  *
  * <p>A method that returns a {@code Mono} or {@code Flux} acquires the lock for each subscription, and a Kotlin
  * suspending function for each call, without blocking a thread. The lock is held until the work ends or is cancelled.

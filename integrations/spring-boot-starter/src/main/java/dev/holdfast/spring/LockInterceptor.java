@@ -53,23 +53,31 @@ final class LockInterceptor implements MethodInterceptor {
             return method.resultIfSkipped();
         }
         try {
+            Object result;
+            try {
             if (transactions != null) {
                 List<Object> suspended = transactions.join(scope, call.getMethod(), targetClass);
                 if (OptionalLibraries.HIBERNATE && !reenters && PersistenceContexts.haveEntities(suspended)) {
                     method.warnAboutLoadedEntities();
                 }
             }
-            Object result = call.proceed();
+            result = call.proceed();
+            if (result instanceof CompletionStage<?>) {
+                scope.futureStarted();
+            } else {
+                scope.ensureHeldAfterWork();
+            }
+            } finally {
+                scope.methodEnded();
+            }
             if (result instanceof CompletionStage<?> stage) {
                 CompletableFuture<?> afterRelease = releaseWhenComplete(scope, stage);
                 return method.canReturnCompletableFuture() ? afterRelease : result;
             }
-            scope.ensureHeldAfterWork();
+            scope.ensureNotLost();
             return result;
         } catch (LeaseLostException loss) {
             throw scope.withOutcome(loss);
-        } finally {
-            scope.methodEnded();
         }
     }
 
@@ -143,7 +151,6 @@ final class LockInterceptor implements MethodInterceptor {
     /** Returns a future that completes after the release. Cancelling it does not free a lock that the work needs. */
     private static <T> CompletableFuture<T> releaseWhenComplete(LockScope scope, CompletionStage<T> work) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        scope.futureStarted();
         var unused = work.whenComplete((value, failure) -> {
                     try {
                         if (failure == null) {
@@ -151,6 +158,9 @@ final class LockInterceptor implements MethodInterceptor {
                         }
                     } finally {
                         scope.futureEnded();
+                    }
+                    if (failure == null) {
+                        scope.ensureNotLost();
                     }
                 })
                 .whenComplete((value, failure) -> {

@@ -3,6 +3,7 @@ package dev.holdfast.spring;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseGroup;
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -91,6 +92,19 @@ final class LockScope {
             committed = true;
         }
         ensureHeld();
+    }
+
+    /** Throws for a lost lease, but not for a released one. Only the release finds a loss since the last renewal. */
+    void ensureNotLost() {
+        for (Lease lease : leases.values()) {
+            if (lease.state() == LeaseState.LOST) {
+                lease.ensureHeld();
+            }
+        }
+    }
+
+    boolean isReleased() {
+        return users.get() == 0;
     }
 
     boolean isCommitted() {

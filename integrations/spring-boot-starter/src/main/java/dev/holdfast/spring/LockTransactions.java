@@ -56,6 +56,9 @@ final class LockTransactions implements BeanPostProcessor {
         @Override
         public void afterCommit(TransactionExecution execution, @Nullable Throwable failure) {
             OpenTransaction.of(execution).ifPresent(transaction -> transaction.end(false));
+            if (failure == null) {
+                OpenTransaction.ensureNotLost(execution);
+            }
         }
 
         @Override

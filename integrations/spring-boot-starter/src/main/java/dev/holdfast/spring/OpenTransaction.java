@@ -1,10 +1,13 @@
 package dev.holdfast.spring;
 
 import dev.holdfast.lock.LeaseLostException;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.TransactionExecution;
@@ -21,6 +24,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class OpenTransaction implements TransactionSynchronization {
     private static final ThreadLocal<@Nullable Deque<OpenTransaction>> ON_THREAD = new ThreadLocal<>();
+
+    /** Passes a loss to the manager's listener, because Spring only logs an exception of {@link #afterCompletion}. */
+    private static final Map<TransactionExecution, LeaseLostException> LOST_AT_RELEASE =
+            Collections.synchronizedMap(new WeakHashMap<>());
 
     // The deques are concurrent because a JTA transaction can complete on another thread. Both are newest first.
     private final Deque<OpenTransaction> thread =
@@ -135,10 +142,12 @@ final class OpenTransaction implements TransactionSynchronization {
         try {
             check.run();
         } catch (LeaseLostException loss) {
-            throw innerCommittedUnderLock || scopes.stream().anyMatch(LockScope::isCommitted)
-                    ? loss.asCommitted()
-                    : loss;
+            throw hasCommittedWork() ? loss.asCommitted() : loss;
         }
+    }
+
+    private boolean hasCommittedWork() {
+        return innerCommittedUnderLock || scopes.stream().anyMatch(LockScope::isCommitted);
     }
 
     /** Releases the scopes, newest first. Only the first call has an effect. */
@@ -151,8 +160,25 @@ final class OpenTransaction implements TransactionSynchronization {
         if (!rolledBack) {
             markCommitted();
         }
+        boolean workCommitted = hasCommittedWork();
         for (LockScope scope = scopes.poll(); scope != null; scope = scopes.poll()) {
             scope.transactionEnded();
+            // A method or future that still uses the scope reports the loss itself.
+            if (!rolledBack && execution != null && scope.isReleased()) {
+                try {
+                    scope.ensureNotLost();
+                } catch (LeaseLostException loss) {
+                    LOST_AT_RELEASE.put(execution, workCommitted ? loss.asCommitted() : loss);
+                }
+            }
+        }
+    }
+
+    /** Throws if a lease that the committed transaction has released was lost. */
+    static void ensureNotLost(TransactionExecution execution) {
+        LeaseLostException loss = LOST_AT_RELEASE.remove(execution);
+        if (loss != null) {
+            throw loss;
         }
     }
 

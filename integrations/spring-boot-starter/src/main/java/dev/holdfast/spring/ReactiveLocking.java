@@ -50,6 +50,7 @@ final class ReactiveLocking {
                             completed -> scope.end(true),
                             (failed, failure) -> scope.end(!(failure instanceof LeaseLostException)),
                             cancelled -> scope.end(false))
+                    .concatWith(Mono.fromRunnable(scope::ensureNotLost))
                     .onErrorMap(LeaseLostException.class, scope::withOutcome)
                     .contextWrite(inner -> inner.put(ReactiveScope.class, scope));
         }));

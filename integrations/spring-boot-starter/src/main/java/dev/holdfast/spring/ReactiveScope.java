@@ -1,5 +1,6 @@
 package dev.holdfast.spring;
 
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
@@ -153,6 +154,15 @@ final class ReactiveScope {
         holds.values().forEach(hold -> hold.lease().ensureHeld());
         if (parent != null) {
             parent.ensureHeld();
+        }
+    }
+
+    /** Throws for a lost lease, but not for a released one. Only the release finds a loss since the last renewal. */
+    void ensureNotLost() {
+        for (Hold hold : holds.values()) {
+            if (hold.lease().state() == LeaseState.LOST) {
+                hold.lease().ensureHeld();
+            }
         }
     }
 

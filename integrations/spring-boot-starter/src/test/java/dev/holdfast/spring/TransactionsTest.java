@@ -449,6 +449,43 @@ class TransactionsTest {
     }
 
     @Test
+    void aCallersCommitReportsALossAfterItsCallbacksAndReleases() {
+        LeaseLostException loss = lossOf(() -> orders.transaction(() -> {
+            service.longLease();
+            service.required(() -> {
+                orders.insert();
+                revoke();
+            });
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void afterCompletion(int status) {
+                    audit.transaction(audit::insert);
+                }
+            });
+        }));
+        assertThat(loss.isCommitted()).isTrue();
+        assertThat(orders.rows()).isOne();
+        assertThat(audit.rows()).isOne();
+    }
+
+    @Test
+    void aLossAtTheReleaseDoesNotReplaceTheMethodsException() {
+        assertThatThrownBy(() -> orders.transaction(() -> service.required(() -> {
+                    revoke();
+                    throw new ArithmeticException();
+                })))
+                .isInstanceOf(ArithmeticException.class);
+    }
+
+    private void revoke() {
+        try {
+            assertThat(client.revoke("x", CurrentLock.lease().id())).isTrue();
+        } catch (InterruptedException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    @Test
     void aLossInAReadOnlyTransactionIsReported() {
         assertThat(lossOf(() -> service.readOnly(clock::pause)).isCommitted()).isFalse();
     }

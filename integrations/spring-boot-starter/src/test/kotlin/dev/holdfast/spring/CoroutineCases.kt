@@ -197,6 +197,12 @@ class CoroutineCases : AutoCloseable {
         cancelled.await()
     }
 
+    fun aLossThatTheReleaseFindsFailsTheCall() = test {
+        val outcome = runCatching { service.locked(1) { client.revoke("sku:1", CurrentLock.lease().id()) } }
+        assertThat(outcome.exceptionOrNull())
+            .isInstanceOfSatisfying(LeaseLostException::class.java) { assertThat(it.isCommitted).isTrue() }
+    }
+
     fun startupRefusesResultsThatCannotBeLocked() {
         assertThatThrownBy { start(SkippedValue::class.java) }.hasMessageContaining("return Unit or a nullable type")
         assertThatThrownBy { start(SuspendingFlow::class.java) }.hasMessageContaining("returns a Flow")
