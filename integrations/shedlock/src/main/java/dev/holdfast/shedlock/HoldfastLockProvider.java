@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A task's lease is renewed until the task unlocks or {@code lockAtMostFor} has passed. An extension moves that
  * limit. If the lease does not last until the new limit, the extension takes a further lock, and throws a
- * {@link dev.holdfast.lock.LockException} if the server does not respond. Every lost lock is logged as a warning. Times
+ * {@link dev.holdfast.lock.LockException} if the server does not respond. The client logs every lost lock. Times
  * count from the grant on the monotonic clock. This class is thread-safe.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {

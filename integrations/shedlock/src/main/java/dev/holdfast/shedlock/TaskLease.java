@@ -5,31 +5,25 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
-import dev.holdfast.lock.ReleaseOutcome;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The leases of one run of a task: that of its main lock, and those of its {@link ExtensionLocks}. Each of them keeps
- * other instances out. Logs one warning if all are lost. Thread-safe.
+ * other instances out. Thread-safe.
  */
 final class TaskLease {
-    private static final String GONE = "the lease had expired, or the server no longer had it";
-
     private final LockClient client;
     private final Lease main;
     private final ExtensionLocks extensions;
     /** Newest first, so that the main lock is released last. */
     private final List<Lease> leases = new CopyOnWriteArrayList<>();
 
-    private final AtomicBoolean lossLogged = new AtomicBoolean();
     private final ReentrantLock changing = new ReentrantLock();
-    private boolean released;
 
     private TaskLease(LockClient client, Lease main) {
         this.client = client;
@@ -45,7 +39,7 @@ final class TaskLease {
             if (task.extensions.isAnyTaken()) {
                 return Optional.empty();
             }
-            task.add(main);
+            task.leases.add(main);
             started = true;
             return Optional.of(task);
         } finally {
@@ -63,29 +57,13 @@ final class TaskLease {
         return request.lease(Collections.min(List.of(covering, client.longestLease())));
     }
 
-    private void add(Lease lease) {
-        leases.add(0, lease);
-        lease.onLost(loss -> {
-            if (!isHeld()) {
-                logLoss(loss.detail());
-            }
-        });
-    }
-
     boolean isHeld() {
         return leases.stream().anyMatch(Lease::isHeld);
     }
 
     /** Returns whether a lock is held. Asks the server too, because a long lease is rarely renewed. */
     boolean isStillHeld() {
-        if (!isHeld()) {
-            return false;
-        }
-        if (leases.stream().anyMatch(lease -> lease.isHeld() && !isGoneFromServer(lease))) {
-            return true;
-        }
-        logLoss(GONE);
-        return false;
+        return leases.stream().anyMatch(lease -> lease.isHeld() && !isGoneFromServer(lease));
     }
 
     /** Compares tokens, because not every backend shows the lease's owner ID. Without a response, the lease decides. */
@@ -146,7 +124,7 @@ final class TaskLease {
             return;
         }
         Lease previous = leases.get(0);
-        add(extension);
+        leases.add(0, extension);
         if (leases.size() > 2 && main.isHeld()) {
             leases.remove(previous);
             previous.close();
@@ -169,19 +147,11 @@ final class TaskLease {
 
     /** Releases the locks, or waits for another thread's release, so that they are free when this method returns. */
     void release() {
-        boolean lost;
         changing.lock();
         try {
-            lost = !released;
-            released = true;
-            for (Lease lease : leases) {
-                lost &= lease.release() == ReleaseOutcome.NOT_HELD;
-            }
+            leases.forEach(Lease::close);
         } finally {
             changing.unlock();
-        }
-        if (lost) {
-            logLoss(GONE);
         }
     }
 
@@ -192,14 +162,6 @@ final class TaskLease {
                 System.Logger.Level.WARNING,
                 "The task of " + main + " did not unlock within lockAtMostFor, so another instance may now start"
                         + " it too. Raise lockAtMostFor");
-    }
-
-    private void logLoss(String detail) {
-        if (!lossLogged.getAndSet(true)) {
-            HoldfastLockProvider.LOG.log(
-                    System.Logger.Level.WARNING,
-                    "The task of " + main + " lost its lock, so another instance may have started it too: " + detail);
-        }
     }
 
     @Override

@@ -39,6 +39,16 @@ class HoldfastLockProviderTest {
     @AutoClose
     private final LoggedWarnings warnings = new LoggedWarnings(HoldfastLockProvider.class);
 
+    @AutoClose
+    private final LoggedWarnings clientWarnings = new LoggedWarnings(LockClient.class);
+
+    private void assertLossLoggedOnce() {
+        assertThat(clientWarnings.messages())
+                .filteredOn(line -> line.matches(".*\"job\".* was lost.*"))
+                .hasSize(1);
+        assertThat(warnings.messages()).isEmpty();
+    }
+
     private interface Scenario {
         void run(LockClient client, HoldfastLockProvider rival) throws Exception;
     }
@@ -85,11 +95,11 @@ class HoldfastLockProviderTest {
             link.cut();
             time.sleep(Duration.ofSeconds(11));
             rival.lock(job(HOUR)).orElseThrow().unlock();
-            assertThat(warnings.messages()).singleElement().asString().contains("job", "lost", "no renewal");
+            assertLossLoggedOnce();
             link.mend();
             lock.unlock();
         });
-        assertThat(warnings.messages()).hasSize(1);
+        assertLossLoggedOnce();
     }
 
     @Test
@@ -99,7 +109,7 @@ class HoldfastLockProviderTest {
             assertThat(server.revoke("holdfast", "job")).isTrue();
             lock.unlock();
         });
-        assertThat(warnings.messages()).singleElement().asString().contains("job", "lost");
+        assertLossLoggedOnce();
     }
 
     @Test
@@ -112,7 +122,7 @@ class HoldfastLockProviderTest {
             assertThat(server.isHeld("holdfast", "job")).isTrue();
             next.unlock();
         });
-        assertThat(warnings.messages()).singleElement().asString().contains("job", "lost");
+        assertLossLoggedOnce();
     }
 
     @Test
@@ -150,7 +160,7 @@ class HoldfastLockProviderTest {
             assertThat(warnings.messages()).isEmpty();
             time.sleep(Duration.ofSeconds(10));
             rival.lock(job(period)).orElseThrow().unlock();
-            assertThat(warnings.messages()).singleElement().asString().contains("job", "lost");
+            assertLossLoggedOnce();
         });
     }
 
