@@ -22,8 +22,8 @@ import java.lang.annotation.Target;
  * A lost lease cancels the work, which then fails with {@link LeaseLostException}.
  *
  * <p>Several annotations on a method, direct or composed, acquire all their locks together. They must agree on
- * {@link #client} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that is set applies. A composed annotation
- * on a class is refused.
+ * {@link #client}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that is set applies. A
+ * composed annotation on a class is refused.
  *
  * <p>Durations are written as in URIs, such as {@code 500ms}, {@code 1m30s} or {@code PT5S}. All text attributes accept
  * {@code ${…}} placeholders.
@@ -70,6 +70,14 @@ public @interface DistributedLock {
      * Flux, and the result is then empty. A suspending function must return Unit or a nullable type.
      */
     boolean skipIfBusy() default false;
+
+    /**
+     * What a caller's cancellation does to a started {@code Mono} or suspending function. With {@code "finish"}, the work
+     * runs to its end under the lock. With {@code "cancel"}, the work is cancelled, and a request in flight can outlast
+     * the lock. The default is the property {@code holdfast.on-cancel}, or else to cancel with one warning. A
+     * {@code Flux}, and a call in its caller's transaction, are always cancelled.
+     */
+    String onCancel() default "";
 
     /** The name of the {@code LockClient} bean. The default is the application's only or primary client. */
     String client() default "";

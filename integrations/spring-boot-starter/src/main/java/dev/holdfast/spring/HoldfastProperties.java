@@ -33,6 +33,11 @@ final class HoldfastProperties {
         return uri;
     }
 
+    /** Returns the default for the annotation's {@code onCancel}. */
+    Optional<String> onCancel() {
+        return text("holdfast.on-cancel");
+    }
+
     private Optional<String> text(String name) {
         return Optional.ofNullable(binder.bind(name, String.class).orElse(null)).filter(text -> !text.isBlank());
     }

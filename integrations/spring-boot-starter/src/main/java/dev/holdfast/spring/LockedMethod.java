@@ -41,19 +41,24 @@ import org.springframework.util.function.SingletonSupplier;
 final class LockedMethod {
     private static final System.Logger LOGGER = System.getLogger(LockedMethod.class.getPackageName());
     private static final Duration DEFAULT_WAIT = Duration.ofSeconds(10);
+    private static final String FLUX = "reactor.core.publisher.Flux";
     private static final Set<String> REACTOR_TYPES =
-            Set.of("reactor.core.publisher.Mono", "reactor.core.publisher.Flux");
+            Set.of("reactor.core.publisher.Mono", FLUX);
 
     private final Method method;
     private final Environment environment;
     private final boolean skipIfBusy;
     private final int permits;
     private final boolean reactive;
+    /** Either "finish" or "cancel", or empty if the application has not chosen. */
+    private final String onCancel;
+
     private final Duration wait;
     private final String clientName;
     private final Supplier<LockClient> client;
     private final List<Lock> locks = new ArrayList<>();
     private final AtomicBoolean warnedAboutEntities = new AtomicBoolean();
+    private final AtomicBoolean warnedAboutCancellation = new AtomicBoolean();
 
     /** One name of an annotation, with that annotation's mode and durations. */
     private record Lock(
@@ -91,6 +96,7 @@ final class LockedMethod {
                 "permits = " + permits + " is invalid; use 1 to " + LockRequest.MAX_PERMITS);
         reactive = isReactive(method);
         checkSignature();
+        onCancel = onCancel(common(annotations, "onCancel", each -> resolve(each.onCancel())));
         clientName = common(annotations, "client", each -> resolve(each.client()));
         client = client(clientName, beans);
         wait = annotations.stream()
@@ -123,6 +129,17 @@ final class LockedMethod {
             }
         }
         requireOneNameForPermits(durationsByName.size());
+    }
+
+    private String onCancel(String attribute) {
+        require(
+                !attribute.equals("finish") || !method.getReturnType().getName().equals(FLUX),
+                "a Flux may never end, so onCancel cannot let it finish; return a Mono");
+        String value = attribute.isEmpty() ? new HoldfastProperties(environment).onCancel().orElse("") : attribute;
+        require(
+                Set.of("", "finish", "cancel").contains(value),
+                (attribute.isEmpty() ? "holdfast.on-cancel" : "onCancel") + " = \"" + value + "\" is invalid; use finish or cancel");
+        return value;
     }
 
     private void requireOneNameForPermits(int names) {
@@ -289,6 +306,22 @@ final class LockedMethod {
 
     private void warn(String problem) {
         LOGGER.log(System.Logger.Level.WARNING, "@DistributedLock on " + describe(method) + ": " + problem);
+    }
+
+    boolean finishesOnCancel() {
+        return onCancel.equals("finish");
+    }
+
+    void warnAboutCancellation() {
+        if (onCancel.isEmpty() && !warnedAboutCancellation.getAndSet(true)) {
+            warn("the caller cancelled running work, so a request in flight may take effect after the lock is released."
+                    + " Set onCancel = \"finish\" or holdfast.on-cancel=finish to let the work finish under its lock,"
+                    + " or choose cancel to accept the risk. This warning is logged once per method");
+        }
+    }
+
+    void logFailureAfterCancellation(Throwable failure) {
+        LOGGER.log(System.Logger.Level.WARNING, describe(method) + " failed after its caller had cancelled", failure);
     }
 
     void warnAboutLoadedEntities() {

@@ -1,5 +1,7 @@
 package dev.holdfast.spring;
 
+import reactor.util.context.Context;
+import reactor.core.Disposable;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
@@ -38,13 +40,13 @@ final class ReactiveLocking {
                     .concatMap(scope::acquire, 0)
                     .then(Mono.just(call))
                     .onErrorComplete(failure -> method.skipIfBusy() && failure instanceof LockTimeoutException)
-                    .flatMapMany(granted -> proceed(granted, granted.getArguments()))
+                    .flatMapMany(granted -> scope.start() ? proceed(granted, granted.getArguments()) : Flux.never())
                     .takeUntilOther(scope.lost())
                     .concatWith(Mono.fromRunnable(scope::ensureHeld))
                     // A subscriber's onErrorContinue would drop a failed acquisition, or a failed check before the
                     // commit.
                     .onErrorStop();
-            return Flux.usingWhen(
+            Flux<Object> locked = Flux.usingWhen(
                             Mono.just(scope),
                             ignored -> work,
                             completed -> scope.end(true),
@@ -53,7 +55,39 @@ final class ReactiveLocking {
                     .concatWith(Mono.fromRunnable(scope::ensureNotLost))
                     .onErrorMap(LeaseLostException.class, scope::withOutcome)
                     .contextWrite(inner -> inner.put(ReactiveScope.class, scope));
+            return method.returns(Flux.class) ? locked : applyOnCancel(method, scope, locked);
         }));
+    }
+
+    /** Passes a cancellation on to the call, unless {@link DistributedLock#onCancel} lets its work finish. */
+    private static Publisher<Object> applyOnCancel(LockedMethod method, ReactiveScope scope, Flux<Object> locked) {
+        if (!method.finishesOnCancel()) {
+            return locked.doOnCancel(() -> {
+                if (scope.cancel()) {
+                    method.warnAboutCancellation();
+                }
+            });
+        }
+        return Mono.create(caller -> {
+            Disposable call = locked.singleOrEmpty()
+                    .singleOptional()
+                    .subscribe(
+                            result -> result.ifPresentOrElse(caller::success, caller::success),
+                            failure -> {
+                                if (scope.isCancelled()) {
+                                    method.logFailureAfterCancellation(failure);
+                                } else {
+                                    caller.error(failure);
+                                }
+                            },
+                            null,
+                            Context.of(caller.contextView()));
+            caller.onCancel(() -> {
+                if (!scope.cancel()) {
+                    call.dispose();
+                }
+            });
+        });
     }
 
     private static LockRequest withRemainingWait(LockRequest request, LockedMethod method, long startedAt) {

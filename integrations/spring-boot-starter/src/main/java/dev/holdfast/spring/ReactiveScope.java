@@ -1,8 +1,8 @@
 package dev.holdfast.spring;
 
-import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import java.util.Map;
@@ -42,6 +42,8 @@ final class ReactiveScope {
 
     private volatile Mono<Void> released = Mono.empty();
     private volatile boolean committed;
+    private boolean started;
+    private boolean cancelled;
     private boolean ended;
 
     ReactiveScope(LockedMethod method, ContextView context) {
@@ -164,6 +166,29 @@ final class ReactiveScope {
                 hold.lease().ensureHeld();
             }
         }
+    }
+
+    /** Records that all locks are granted. Returns whether the work may start. */
+    synchronized boolean start() {
+        started = !cancelled;
+        return started;
+    }
+
+    /**
+     * Records a cancellation, and returns whether running work could still finish. It cannot without an enclosing call's
+     * lock, nor in a caller's transaction, which the cancellation rolls back.
+     */
+    synchronized boolean cancel() {
+        cancelled = true;
+        return started && !ended && !inTransaction && isHeld();
+    }
+
+    synchronized boolean isCancelled() {
+        return cancelled;
+    }
+
+    private boolean isHeld() {
+        return holds.values().stream().allMatch(hold -> hold.lease().isHeld()) && (parent == null || parent.isHeld());
     }
 
     /**

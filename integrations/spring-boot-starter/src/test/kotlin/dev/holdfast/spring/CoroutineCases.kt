@@ -50,6 +50,9 @@ class CoroutineCases : AutoCloseable {
         @DistributedLock(name = ["sku:1"], maxHold = "1s")
         open suspend fun limited(work: suspend () -> Unit) = work()
 
+        @DistributedLock(name = ["sku:1"], onCancel = "finish")
+        open suspend fun finishing(work: suspend () -> Unit) = work()
+
         @Transactional
         @DistributedLock(name = ["sku:1"])
         open suspend fun transactional(work: suspend () -> Unit) = work()
@@ -179,6 +182,25 @@ class CoroutineCases : AutoCloseable {
         cleaning.await()
         assertThat(client.tryAcquire(sku.waitUpTo(Duration.ofMillis(200)))).isEmpty()
         finish.complete(Unit)
+        assertThat(client.acquire(sku).isHeld).isTrue()
+    }
+
+    fun aStartedFunctionCanFinishAfterACancellation() = test {
+        val started = CompletableDeferred<Unit>()
+        val finish = CompletableDeferred<Unit>()
+        val heldAtTheEnd = CompletableDeferred<Boolean>()
+        val call = launch(Dispatchers.Default) {
+            service.finishing {
+                started.complete(Unit)
+                finish.await()
+                heldAtTheEnd.complete(CurrentLock.lease().isHeld)
+            }
+        }
+        started.await()
+        call.cancelAndJoin()
+        assertThat(client.tryAcquire(sku.waitUpTo(Duration.ofMillis(200)))).isEmpty()
+        finish.complete(Unit)
+        assertThat(heldAtTheEnd.await()).isTrue()
         assertThat(client.acquire(sku).isHeld).isTrue()
     }
 
