@@ -50,23 +50,24 @@ final class LockInterceptor implements MethodInterceptor {
                         thread.holding(method.client(), request.name()).isPresent());
         LockScope scope = acquire(method, requests, call.getMethod());
         if (scope == null) {
+            method.logSkipped(requests);
             return method.resultIfSkipped();
         }
         try {
             Object result;
             try {
-            if (transactions != null) {
-                List<Object> suspended = transactions.join(scope, call.getMethod(), targetClass);
-                if (OptionalLibraries.HIBERNATE && !reenters && PersistenceContexts.haveEntities(suspended)) {
-                    method.warnAboutLoadedEntities();
+                if (transactions != null) {
+                    List<Object> suspended = transactions.join(scope, call.getMethod(), targetClass);
+                    if (OptionalLibraries.HIBERNATE && !reenters && PersistenceContexts.haveEntities(suspended)) {
+                        method.warnAboutLoadedEntities();
+                    }
                 }
-            }
-            result = call.proceed();
-            if (result instanceof CompletionStage<?>) {
-                scope.futureStarted();
-            } else {
-                scope.ensureHeldAfterWork();
-            }
+                result = call.proceed();
+                if (result instanceof CompletionStage<?>) {
+                    scope.futureStarted();
+                } else {
+                    scope.ensureHeldAfterWork();
+                }
             } finally {
                 scope.methodEnded();
             }

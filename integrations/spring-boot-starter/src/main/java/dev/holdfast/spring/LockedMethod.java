@@ -42,8 +42,7 @@ final class LockedMethod {
     private static final System.Logger LOGGER = System.getLogger(LockedMethod.class.getPackageName());
     private static final Duration DEFAULT_WAIT = Duration.ofSeconds(10);
     private static final String FLUX = "reactor.core.publisher.Flux";
-    private static final Set<String> REACTOR_TYPES =
-            Set.of("reactor.core.publisher.Mono", FLUX);
+    private static final Set<String> REACTOR_TYPES = Set.of("reactor.core.publisher.Mono", FLUX);
 
     private final Method method;
     private final Environment environment;
@@ -57,6 +56,7 @@ final class LockedMethod {
     private final String clientName;
     private final Supplier<LockClient> client;
     private final List<Lock> locks = new ArrayList<>();
+    private final SkippedCalls skipped = new SkippedCalls();
     private final AtomicBoolean warnedAboutEntities = new AtomicBoolean();
     private final AtomicBoolean warnedAboutCancellation = new AtomicBoolean();
 
@@ -135,10 +135,13 @@ final class LockedMethod {
         require(
                 !attribute.equals("finish") || !method.getReturnType().getName().equals(FLUX),
                 "a Flux may never end, so onCancel cannot let it finish; return a Mono");
-        String value = attribute.isEmpty() ? new HoldfastProperties(environment).onCancel().orElse("") : attribute;
+        String value = attribute.isEmpty()
+                ? new HoldfastProperties(environment).onCancel().orElse("")
+                : attribute;
         require(
                 Set.of("", "finish", "cancel").contains(value),
-                (attribute.isEmpty() ? "holdfast.on-cancel" : "onCancel") + " = \"" + value + "\" is invalid; use finish or cancel");
+                (attribute.isEmpty() ? "holdfast.on-cancel" : "onCancel") + " = \"" + value
+                        + "\" is invalid; use finish or cancel");
         return value;
     }
 
@@ -389,6 +392,18 @@ final class LockedMethod {
 
     boolean skipIfBusy() {
         return skipIfBusy;
+    }
+
+    void logSkipped(List<LockRequest> requests) {
+        long count = skipped.add(System.nanoTime());
+        if (count > 0) {
+            LOGGER.log(
+                    System.Logger.Level.INFO,
+                    "Skipped " + describe(method)
+                            + (count > 1 ? " " + count + " times since the last such message" : "")
+                            + ", because " + requests.get(0) + (requests.size() > 1 ? " or another of its locks" : "")
+                            + " was busy. If no instance runs the method, find the holder with holdfast list");
+        }
     }
 
     @Nullable

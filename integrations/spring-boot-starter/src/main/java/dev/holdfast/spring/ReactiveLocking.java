@@ -1,7 +1,5 @@
 package dev.holdfast.spring;
 
-import reactor.util.context.Context;
-import reactor.core.Disposable;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
@@ -14,8 +12,10 @@ import org.reactivestreams.Publisher;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.interceptor.ExposeInvocationInterceptor;
 import org.springframework.core.KotlinDetector;
+import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.util.context.Context;
 
 /**
  * Runs a method that returns a {@code Mono} or {@code Flux} under its locks. Spring's proxies present a suspending
@@ -40,6 +40,7 @@ final class ReactiveLocking {
                     .concatMap(scope::acquire, 0)
                     .then(Mono.just(call))
                     .onErrorComplete(failure -> method.skipIfBusy() && failure instanceof LockTimeoutException)
+                    .switchIfEmpty(Mono.fromRunnable(() -> method.logSkipped(requests)))
                     .flatMapMany(granted -> scope.start() ? proceed(granted, granted.getArguments()) : Flux.never())
                     .takeUntilOther(scope.lost())
                     .concatWith(Mono.fromRunnable(scope::ensureHeld))

@@ -11,6 +11,7 @@ import io.micrometer.core.instrument.Meter.MeterProvider;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tag;
 import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.TimeGauge;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Collections;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <tr><td>{@code holdfast.lock.hold}</td><td>timer</td><td>{@code end}: released, deferred, unknown, not_held,
  * lost</td><td>completed holds and their duration</td></tr>
  * <tr><td>{@code holdfast.lock.held}</td><td>gauge</td><td></td><td>locks currently held</td></tr>
+ * <tr><td>{@code holdfast.lock.held.longest}</td><td>time gauge</td><td></td><td>age of the oldest current hold</td></tr>
  * <tr><td>{@code holdfast.lock.waiting}</td><td>gauge</td><td></td><td>calls currently waiting</td></tr>
  * <tr><td>{@code holdfast.lock.renewals}</td><td>counter</td><td>{@code outcome}: confirmed, unanswered</td><td>lease
  * renewals</td></tr>
@@ -52,7 +55,7 @@ public final class LockMetrics implements MeterBinder {
      * The values behind each registry's gauges. A registry keeps one gauge per name and tag set, so clients with the
      * same tags must share a value, including clients that are opened later.
      */
-    private static final Map<MeterRegistry, Map<String, AtomicInteger>> GAUGES =
+    private static final Map<MeterRegistry, Map<Tags, Gauges>> GAUGES =
             Collections.synchronizedMap(new WeakHashMap<>());
 
     private final LockClient client;
@@ -95,6 +98,19 @@ public final class LockMetrics implements MeterBinder {
         client.addListener(new Meters(registry, tags, group));
     }
 
+    private record Hold(Object listener, long call) {}
+
+    private static final class Gauges {
+        final AtomicInteger waiting = new AtomicInteger();
+        final Map<Hold, Long> grantedAtNanos = new ConcurrentHashMap<>();
+
+        double longestHoldNanos(long now) {
+            return grantedAtNanos.values().stream()
+                    .mapToDouble(grant -> (double) (now - grant))
+                    .reduce(0, Math::max);
+        }
+    }
+
     private static final class Meters implements LockListener {
         private final MeterRegistry registry;
         private final Tags tags;
@@ -103,8 +119,9 @@ public final class LockMetrics implements MeterBinder {
         private final MeterProvider<Timer> hold;
         private final MeterProvider<Counter> renewals;
         private final MeterProvider<Counter> losses;
-        private final Map<Tags, AtomicInteger> held = new ConcurrentHashMap<>();
-        private final Map<Tags, AtomicInteger> waiting = new ConcurrentHashMap<>();
+        private final Map<Tags, Gauges> gauges = new ConcurrentHashMap<>();
+        /** Identifies this listener in {@link #GAUGES}, whose values must not refer to the registry. */
+        private final Object id = new Object();
 
         Meters(MeterRegistry registry, Tags tags, @Nullable Function<? super String, String> group) {
             this.registry = registry;
@@ -127,8 +144,7 @@ public final class LockMetrics implements MeterBinder {
                 for (LeaseLoss.Cause cause : LeaseLoss.Cause.values()) {
                     losses.withTags(tags.and("cause", value(cause))).increment(0);
                 }
-                held(tags);
-                waiting(tags);
+                gauges(tags);
             }
         }
 
@@ -136,23 +152,34 @@ public final class LockMetrics implements MeterBinder {
             return group == null ? tags : tags.and("lock", group.apply(event.name()));
         }
 
-        private AtomicInteger held(Tags tags) {
-            return held.computeIfAbsent(tags, t -> gauge("holdfast.lock.held", "Locks currently held", t));
+        private Gauges gauges(Tags tags) {
+            return gauges.computeIfAbsent(tags, this::registerGauges);
         }
 
-        private AtomicInteger waiting(Tags tags) {
-            return waiting.computeIfAbsent(
-                    tags, t -> gauge("holdfast.lock.waiting", "Calls currently waiting for a lock", t));
-        }
-
-        private AtomicInteger gauge(String name, String description, Tags tags) {
-            AtomicInteger value = GAUGES.computeIfAbsent(registry, r -> new ConcurrentHashMap<>())
-                    .computeIfAbsent(name + tags, key -> new AtomicInteger());
-            Gauge.builder(name, value, AtomicInteger::get)
-                    .description(description)
+        private Gauges registerGauges(Tags tags) {
+            Gauges values = GAUGES.computeIfAbsent(registry, r -> new ConcurrentHashMap<>())
+                    .computeIfAbsent(tags, key -> new Gauges());
+            Gauge.builder("holdfast.lock.held", values.grantedAtNanos, Map::size)
+                    .description("Locks currently held")
                     .tags(tags)
                     .register(registry);
-            return value;
+            TimeGauge.builder(
+                            "holdfast.lock.held.longest",
+                            values,
+                            TimeUnit.NANOSECONDS,
+                            each -> each.longestHoldNanos(now()))
+                    .description("Age of the oldest current hold")
+                    .tags(tags)
+                    .register(registry);
+            Gauge.builder("holdfast.lock.waiting", values.waiting, AtomicInteger::get)
+                    .description("Calls currently waiting for a lock")
+                    .tags(tags)
+                    .register(registry);
+            return values;
+        }
+
+        private long now() {
+            return registry.config().clock().monotonicTime();
         }
 
         private static String value(Enum<?> constant) {
@@ -161,12 +188,12 @@ public final class LockMetrics implements MeterBinder {
 
         @Override
         public void contended(LockEvent event) {
-            waiting(tags(event)).incrementAndGet();
+            gauges(tags(event)).waiting.incrementAndGet();
         }
 
         @Override
         public void acquired(LockEvent event) {
-            held(tags(event)).incrementAndGet();
+            gauges(tags(event)).grantedAtNanos.put(new Hold(id, event.call()), now());
             recordAcquire(event, "acquired");
         }
 
@@ -178,7 +205,7 @@ public final class LockMetrics implements MeterBinder {
         private void recordAcquire(LockEvent event, String outcome) {
             Tags all = tags(event);
             if (event.contended()) {
-                waiting(all).decrementAndGet();
+                gauges(all).waiting.decrementAndGet();
             }
             acquire.withTags(all.and("outcome", outcome)).record(event.elapsed());
         }
@@ -206,7 +233,7 @@ public final class LockMetrics implements MeterBinder {
 
         private void recordHold(LockEvent event, String end) {
             Tags all = tags(event);
-            held(all).decrementAndGet();
+            gauges(all).grantedAtNanos.remove(new Hold(id, event.call()));
             hold.withTags(all.and("end", end)).record(event.elapsed());
         }
     }

@@ -15,8 +15,10 @@ import dev.holdfast.lock.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Meter;
+import io.micrometer.core.instrument.MockClock;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.Timer;
+import io.micrometer.core.instrument.simple.SimpleConfig;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.List;
@@ -33,7 +35,8 @@ class LockMetricsTest {
     private final VirtualTime time = new VirtualTime();
     private final MemoryServer server = MemoryServer.durable(time);
     private final MemoryServer.Link link = server.link();
-    private final SimpleMeterRegistry registry = new SimpleMeterRegistry();
+    private final MockClock clock = new MockClock();
+    private final SimpleMeterRegistry registry = new SimpleMeterRegistry(SimpleConfig.DEFAULT, clock);
 
     private LockClient open(MemoryServer.Link connection) {
         return LockClient.open(
@@ -109,6 +112,24 @@ class LockMetricsTest {
             Lease later = client.acquire(X);
             assertThat(gauge("holdfast.lock.held")).isEqualTo(1);
             later.close();
+        });
+    }
+
+    @Test
+    void showsTheAgeOfTheOldestHoldOfAllClients() throws Exception {
+        String longest = "holdfast.lock.held.longest";
+        withMetrics(m -> m, (client, other) -> {
+            LockMetrics.of(other).bindTo(registry);
+            Lease first = client.acquire(X);
+            assertThat(gauge(longest)).isZero();
+            clock.addSeconds(60);
+            Lease second = other.acquire(Y);
+            assertThat(gauge(longest)).isEqualTo(60);
+            clock.addSeconds(5);
+            first.close();
+            assertThat(gauge(longest)).isEqualTo(5);
+            second.close();
+            assertThat(gauge(longest)).isZero();
         });
     }
 
@@ -325,8 +346,8 @@ class LockMetricsTest {
                         .gauge()
                         .value())
                 .isZero();
-        // The three new meters are acquire, hold and held.
-        assertThat(registry.getMeters()).hasSize((int) before + 3);
+        // The new meters are acquire, hold and the three gauges.
+        assertThat(registry.getMeters()).hasSize((int) before + 5);
         assertThat(registry.getMeters().stream().map(Meter::getId).map(Meter.Id::toString))
                 .noneMatch(id -> id.contains("sku:"));
     }
