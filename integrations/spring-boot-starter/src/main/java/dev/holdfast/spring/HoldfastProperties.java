@@ -7,12 +7,16 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
 /** The {@code holdfast.*} properties. {@code spring-configuration-metadata.json} describes them for IDEs. */
 final class HoldfastProperties {
+    /** The options that would inherit another value if they were unset: the application's, or the primary's. */
+    private static final Pattern BLANK_IS_A_VALUE = Pattern.compile("(?i)password|sentinel[-_]?tls.+");
+
     private final Binder binder;
 
     HoldfastProperties(Environment environment) {
@@ -53,7 +57,7 @@ final class HoldfastProperties {
         return applyTo(LockOptions.builder(scheme).build());
     }
 
-    /** Adds {@code holdfast.options.*} to the options, replacing any spelling of the same names. */
+    /** Adds {@code holdfast.options.*} to the options, replacing any spelling of the same names. A blank value unsets. */
     LockOptions applyTo(LockOptions base) {
         LockOptions.Builder builder = base.toBuilder();
         Map<String, String> own = new HashMap<>();
@@ -62,7 +66,13 @@ final class HoldfastProperties {
                 // Spring reads HOLDFAST_OPTIONS_CLOSE_TIMEOUT as close.timeout.
                 .forEach((name, value) -> own.put(name.replace('.', '-'), value));
         own.keySet().forEach(builder::removeOption);
-        own.forEach(builder::option);
+        boolean hasServers = !base.scheme().equals("memory");
+        own.forEach((name, value) -> {
+            if (!value.isBlank()
+                    || (hasServers && BLANK_IS_A_VALUE.matcher(name).matches())) {
+                builder.option(name, value);
+            }
+        });
         return builder.build();
     }
 }

@@ -1,5 +1,9 @@
 package dev.holdfast.spring;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.mock.env.MockEnvironment;
+import org.springframework.core.env.MapPropertySource;
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -92,6 +96,27 @@ class StartupTest {
                 .withPropertyValues("holdfast.uri=memory:?closeTimeout=1s", "holdfast.options.close-timeout=2s")
                 .run(context ->
                         assertThat(context.getBean(LockClient.class).toString()).contains("close-timeout=2s"));
+    }
+
+    @Test
+    void aBlankPropertyUnsetsAnOption() {
+        withoutUri
+                .withInitializer(context -> context.getEnvironment()
+                        .getPropertySources()
+                        .addLast(new MapPropertySource("inherited", Map.of("holdfast.options.create-table", "false"))))
+                .withPropertyValues(
+                        "holdfast.uri=memory:?fair=false",
+                        "holdfast.options.create-table=",
+                        "holdfast.options.password=",
+                        "holdfast.options.fair=")
+                .run(context -> assertThat(context.getBean(LockClient.class).guarantees().fairness()).isEqualTo(Fairness.FIFO));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"mysql, password", "redis, sentinel-tls-ca"})
+    void aBlankValueWithAMeaningStays(String scheme, String option) {
+        var environment = new MockEnvironment().withProperty("holdfast.options." + option, "");
+        assertThat(new HoldfastProperties(environment).options(scheme).option(option)).contains("");
     }
 
     @Test
