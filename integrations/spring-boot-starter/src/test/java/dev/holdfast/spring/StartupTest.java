@@ -1,9 +1,5 @@
 package dev.holdfast.spring;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import org.springframework.mock.env.MockEnvironment;
-import org.springframework.core.env.MapPropertySource;
-import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -21,6 +17,7 @@ import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -30,6 +27,7 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.FactoryBean;
@@ -39,8 +37,10 @@ import org.springframework.boot.health.contributor.Status;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.core.env.MapPropertySource;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.mock.env.MockEnvironment;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import reactor.core.publisher.Mono;
 
@@ -73,6 +73,11 @@ class StartupTest {
     void explainsUnmetRequirementsAndUnknownOptions() {
         assertFails(application.withPropertyValues("holdfast.require=fifo,correctness"), "does not meet");
         assertFails(application.withPropertyValues("holdfast.options.colour=red"), "colour");
+    }
+
+    @Test
+    void showsTheUriForAnR2dbcUrl() {
+        assertFails(withoutUri.withPropertyValues("holdfast.uri=r2dbc:postgresql://localhost/shop"), " postgresql://");
     }
 
     @Test
@@ -109,14 +114,17 @@ class StartupTest {
                         "holdfast.options.create-table=",
                         "holdfast.options.password=",
                         "holdfast.options.fair=")
-                .run(context -> assertThat(context.getBean(LockClient.class).guarantees().fairness()).isEqualTo(Fairness.FIFO));
+                .run(context -> assertThat(
+                                context.getBean(LockClient.class).guarantees().fairness())
+                        .isEqualTo(Fairness.FIFO));
     }
 
     @ParameterizedTest
     @CsvSource({"mysql, password", "redis, sentinel-tls-ca"})
     void aBlankValueWithAMeaningStays(String scheme, String option) {
         var environment = new MockEnvironment().withProperty("holdfast.options." + option, "");
-        assertThat(new HoldfastProperties(environment).options(scheme).option(option)).contains("");
+        assertThat(new HoldfastProperties(environment).options(scheme).option(option))
+                .contains("");
     }
 
     @Test

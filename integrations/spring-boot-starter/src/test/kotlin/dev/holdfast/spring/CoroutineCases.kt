@@ -225,6 +225,11 @@ class CoroutineCases : AutoCloseable {
             .isInstanceOfSatisfying(LeaseLostException::class.java) { assertThat(it.isCommitted).isTrue() }
     }
 
+    fun callCanReturnNull() {
+        val result: String? = client.call<String?, RuntimeException>(sku) { null }
+        assertThat(result).isNull()
+    }
+
     fun startupRefusesResultsThatCannotBeLocked() {
         assertThatThrownBy { start(SkippedValue::class.java) }.hasMessageContaining("return Unit or a nullable type")
         assertThatThrownBy { start(SuspendingFlow::class.java) }.hasMessageContaining("returns a Flow")
