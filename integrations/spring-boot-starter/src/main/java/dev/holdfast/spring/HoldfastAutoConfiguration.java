@@ -4,6 +4,8 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.micrometer.LockMetrics;
+import dev.holdfast.spring.internal.connection.ApplicationConnections;
+import dev.holdfast.spring.internal.connection.HoldfastProperties;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.List;

@@ -2,6 +2,7 @@ package dev.holdfast.spring;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.Require;
+import dev.holdfast.spring.internal.connection.HoldfastProperties;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

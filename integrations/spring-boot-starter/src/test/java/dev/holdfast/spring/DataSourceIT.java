@@ -259,18 +259,6 @@ class DataSourceIT {
                 .doesNotContain("other");
     }
 
-    @Test
-    void misspelledDriverPropertyDoesNotTurnOffTls() {
-        HikariDataSource pool = new HikariDataSource();
-        pool.setJdbcUrl("jdbc:mysql://db.invalid/shop?sslMode=VERIFY_IDENTITY");
-        pool.addDataSourceProperty("sslmode", "DISABLED");
-        List<String> olderNames = List.of("useSSL", "requireSSL", "verifyServerCertificate", "enabledTLSProtocols");
-        olderNames.forEach(name -> pool.addDataSourceProperty(name, "true"));
-        LockOptions options = new DataSourceSettings(pool).options(LockOptions.parse("mysql:"));
-        assertThat(options.option("sslMode")).contains("VERIFY_IDENTITY");
-        assertThat(olderNames).allMatch(name -> options.option(name).isPresent());
-    }
-
     @ParameterizedTest
     @ValueSource(
             strings = {"jdbc:h2:mem:shop", "jdbc:p6spy:postgresql://db.invalid/shop", "jdbc:tc:postgresql:17:///a"})

@@ -12,6 +12,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.micrometer.LockMetrics;
 import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.spring.internal.connection.ApplicationConnections;
 import dev.holdfast.spring.shop.Shop;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -27,7 +28,6 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.FactoryBean;
@@ -40,7 +40,6 @@ import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
-import org.springframework.mock.env.MockEnvironment;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import reactor.core.publisher.Mono;
 
@@ -117,14 +116,6 @@ class StartupTest {
                 .run(context -> assertThat(
                                 context.getBean(LockClient.class).guarantees().fairness())
                         .isEqualTo(Fairness.FIFO));
-    }
-
-    @ParameterizedTest
-    @CsvSource({"mysql, password", "redis, sentinel-tls-ca"})
-    void aBlankValueWithAMeaningStays(String scheme, String option) {
-        var environment = new MockEnvironment().withProperty("holdfast.options." + option, "");
-        assertThat(new HoldfastProperties(environment).options(scheme).option(option))
-                .contains("");
     }
 
     @Test

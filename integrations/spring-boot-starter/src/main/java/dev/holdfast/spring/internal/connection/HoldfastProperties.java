@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.connection;
 
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
@@ -13,13 +13,14 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
 /** The {@code holdfast.*} properties. {@code spring-configuration-metadata.json} describes them for IDEs. */
-final class HoldfastProperties {
+public final class HoldfastProperties {
     /** The options that would inherit another value if they were unset: the application's, or the primary's. */
     private static final Pattern BLANK_IS_A_VALUE = Pattern.compile("(?i)password|sentinel[-_]?tls.+");
 
     private final Binder binder;
 
-    HoldfastProperties(Environment environment) {
+    /** Creates a view of the environment. */
+    public HoldfastProperties(Environment environment) {
         this.binder = Binder.get(environment);
     }
 
@@ -38,7 +39,7 @@ final class HoldfastProperties {
     }
 
     /** Returns the default for the annotation's {@code onCancel}. */
-    Optional<String> onCancel() {
+    public Optional<String> onCancel() {
         return text("holdfast.on-cancel");
     }
 
@@ -46,7 +47,8 @@ final class HoldfastProperties {
         return Optional.ofNullable(binder.bind(name, String.class).orElse(null)).filter(text -> !text.isBlank());
     }
 
-    List<Require> requirements() {
+    /** Returns {@code holdfast.require}. */
+    public List<Require> requirements() {
         return binder.bind("holdfast.require", Bindable.listOf(String.class)).orElseGet(List::of).stream()
                 .flatMap(text -> Require.parse(text).stream())
                 .toList();

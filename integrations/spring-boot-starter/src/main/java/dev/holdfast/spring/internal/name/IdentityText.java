@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.name;
 
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;

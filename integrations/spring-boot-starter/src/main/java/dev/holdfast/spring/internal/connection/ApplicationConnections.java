@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.connection;
 
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.LockClient;
@@ -26,22 +26,24 @@ import org.springframework.util.ClassUtils;
  * Opens a lock client with the application's Redis or DataSource settings. The client has connections of its own, so
  * waiting for a lock never occupies the application's pool. Close this object after the client.
  */
-final class ApplicationConnections implements AutoCloseable {
-    static final String BEAN_NAME = "holdfastConnections";
+public final class ApplicationConnections implements AutoCloseable {
+    /** The name under which this object must be registered. */
+    public static final String BEAN_NAME = "holdfastConnections";
 
-    private static final System.Logger LOG = System.getLogger(ApplicationConnections.class.getPackageName());
+    private static final System.Logger LOG = System.getLogger("dev.holdfast.spring");
 
     private final ConfigurableApplicationContext context;
     private final HoldfastProperties properties;
     private Runnable shutdown = () -> {};
 
-    ApplicationConnections(ConfigurableApplicationContext context) {
+    /** Creates an object that has no connection yet. */
+    public ApplicationConnections(ConfigurableApplicationContext context) {
         this.context = context;
         properties = new HoldfastProperties(context.getEnvironment());
     }
 
     /** Opens a client for {@code holdfast.uri}, or else for the only one of the providers, not counting memory. */
-    LockClient open(Supplier<List<LockProvider>> providers) {
+    public LockClient open(Supplier<List<LockProvider>> providers) {
         Optional<String> uri = properties.uri();
         return uri.isPresent() ? open(LockOptions.parse(uri.get()), "holdfast.uri") : derive(providers.get());
     }

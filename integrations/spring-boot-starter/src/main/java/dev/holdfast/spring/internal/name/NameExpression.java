@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.name;
 
 import java.lang.reflect.Method;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ import org.springframework.expression.spel.support.StandardTypeConverter;
 import org.springframework.util.ObjectUtils;
 
 /** Computes lock names from a method's arguments. Only the annotation's text is parsed, never an argument value. */
-final class NameExpression {
+public final class NameExpression {
     static final ParameterNameDiscoverer PARAMETERS = new DefaultParameterNameDiscoverer();
 
     private final String text;
@@ -42,7 +42,8 @@ final class NameExpression {
         this.beans = beans;
     }
 
-    List<String> evaluate(Object target, @Nullable Object[] arguments) {
+    /** Returns the lock names for one call. */
+    public List<String> evaluate(Object target, @Nullable Object[] arguments) {
         if (expression == null) {
             return List.of(text);
         }

@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.connection;
 
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.LockConfigurationException;

@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.name;
 
 import dev.holdfast.lock.LockRequest;
 import java.lang.reflect.Method;
@@ -27,7 +27,7 @@ import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
 
 /** Parses and checks one name of an annotation, and suggests the expression for a name in a template syntax. */
-final class NameParser {
+public final class NameParser {
     private static final Pattern IS_EXPRESSION = Pattern.compile("[#'(]");
     private static final Pattern STARTS_WITH_BEAN = Pattern.compile("@(\\w+)\\.");
     /** Matches {id}, {#id}, #{id}, #{#id} and {0} in group 1, and #id in group 2, each with optional properties. */
@@ -40,7 +40,8 @@ final class NameParser {
     private final BeanFactory beans;
     private final Set<String> parameters = new HashSet<>();
 
-    NameParser(String text, Method method, Class<?> targetClass, BeanFactory beans) {
+    /** Creates a parser for one name of an annotated method. */
+    public NameParser(String text, Method method, Class<?> targetClass, BeanFactory beans) {
         this.text = text;
         this.method = method;
         this.targetClass = targetClass;
@@ -56,7 +57,7 @@ final class NameParser {
      *
      * @throws IllegalArgumentException if no call could evaluate the name
      */
-    NameExpression parse(Consumer<String> warnings) {
+    public NameExpression parse(Consumer<String> warnings) {
         if (!IS_EXPRESSION.matcher(text).find()) {
             checkText(warnings);
             return new NameExpression(text, null, method, beans);

@@ -1,4 +1,4 @@
-package dev.holdfast.spring;
+package dev.holdfast.spring.internal.connection;
 
 import dev.holdfast.lock.redis.LettuceLockProvider;
 import dev.holdfast.lock.spi.LockProvider;
