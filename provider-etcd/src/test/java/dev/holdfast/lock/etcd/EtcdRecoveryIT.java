@@ -8,7 +8,7 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.Background;
-import dev.holdfast.lock.testing.RefusingTime;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import io.grpc.Status;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 class EtcdRecoveryIT extends SingleMemberFixture {
     private static final String WATCHERS = "etcd_debugging_mvcc_watcher_total";
 
-    private final RefusingTime time = new RefusingTime();
+    private final FaultyTime time = new FaultyTime();
     private final LinkRoute route = clients.route(server.nodes());
     private final EtcdSettings settings = EtcdSettings.read(Clients.options(route, "operation-timeout=1s"));
 

@@ -15,8 +15,8 @@ import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
-import dev.holdfast.lock.testing.TroubledTime;
 import dev.holdfast.lock.testing.Wait;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -72,7 +72,7 @@ class MySqlHolderSafetyIT {
 
     private final TestServer server = TestServer.shared();
     private final Link link = Link.to(server::address);
-    private final TroubledTime time = new TroubledTime();
+    private final FaultyTime time = new FaultyTime();
     private final AtomicBoolean failNextQuery = new AtomicBoolean();
     private final List<LockBackend> backends = new ArrayList<>();
 
@@ -141,7 +141,7 @@ class MySqlHolderSafetyIT {
         "acquire, false", "release, false", "check, false", "inspect, false"
     })
     void renewalDoesNotWaitForASuspendedCaller(String call, boolean sessionIsBusy) throws Exception {
-        time.dropsTimers = true;
+        time.dropTimers();
         LockBackend backend = open();
         Hold kept = grant(backend, "kept");
         Hold other = grant(backend, "other");
@@ -151,7 +151,7 @@ class MySqlHolderSafetyIT {
             link.delayNextRequest();
         }
         CompletableFuture<Object> caller = Background.start(() -> {
-            time.suspended.add(Thread.currentThread());
+            time.suspendInNextWait();
             return switch (call) {
                 case "acquire" -> backend.acquire(TestAttempt.of("new", LEASE), Wait.in(LEASE));
                 case "release" -> other.release(Wait.in(LEASE));
@@ -160,7 +160,7 @@ class MySqlHolderSafetyIT {
             };
         });
         // A caller that read from the socket itself would never get here.
-        Wait.until("the caller is suspended", () -> time.waiting.stream().anyMatch(time.suspended::contains));
+        Wait.until("the caller is suspended", () -> time.suspendedThreads() == 1);
         Wait.until("a request is in flight", () -> link.delayedBytes() > 0);
         link.deliver();
 
@@ -174,7 +174,7 @@ class MySqlHolderSafetyIT {
     /** The acquire comes first, and would keep the session while it waits for its counter. */
     @Test
     void renewalOvertakesAnAcquire() throws Exception {
-        time.dropsTimers = true;
+        time.dropTimers();
         LockBackend backend = open();
         Hold kept = grant(backend, "kept");
         try (Connection admin = server.admin();
@@ -184,9 +184,9 @@ class MySqlHolderSafetyIT {
             var unused = blockSession(kept);
             // Each call waits for its response, and its background thread waits for the session.
             var acquire = Background.start(() -> backend.acquire(TestAttempt.of("new", LEASE), Wait.in(LEASE)));
-            Wait.until("the acquire is queued", () -> time.waiting.size() == 3);
+            Wait.until("the acquire is queued", () -> time.waitingThreads() == 3);
             var renewal = Background.start(() -> kept.renew(LEASE, Wait.in(LEASE)));
-            Wait.until("the renewal is queued", () -> time.waiting.size() == 5);
+            Wait.until("the renewal is queued", () -> time.waitingThreads() == 5);
             link.deliver();
 
             assertThat(renewal.get(20, TimeUnit.SECONDS)).isInstanceOf(HoldState.Held.class);
@@ -197,7 +197,7 @@ class MySqlHolderSafetyIT {
 
     @Test
     void sessionIsClosedAfterAnErrorButOnlyOnceItsHolderIsTold() throws Exception {
-        time.dropsTimers = true;
+        time.dropTimers();
         LockBackend backend = open();
         AtomicBoolean heapIsFull = new AtomicBoolean(true);
         List<Boolean> freeWhenTold = new CopyOnWriteArrayList<>();
@@ -251,9 +251,9 @@ class MySqlHolderSafetyIT {
                 // The first acquire must replace a broken session.
                 link.cut();
                 link.mend();
-                time.accepted.set(accepted);
+                time.refuseAfter(accepted);
                 var unused = catchThrowable(() -> useBothKindsOfSession(backend, "before"));
-                refused = time.accepted.getAndSet(Integer.MAX_VALUE) < 0;
+                refused = time.recover() > 0;
 
                 for (String name : List.of("before-1", "before-2", "taken")) {
                     backend.abandon(new Watched(name, () -> true), soon());
@@ -293,10 +293,9 @@ class MySqlHolderSafetyIT {
             place.await(Wait.in(LEASE));
         });
         Wait.until("the client waits at the server", () -> server.waiting() == 1);
-        time.refusesTasks = true;
+        time.refuseTasks();
         thread.join().interrupt();
-        Wait.until("the cancellation is refused", () -> time.refusedTasks.get() > 0);
-        time.refusesTasks = false;
+        time.recoverAfterARefusal();
         assertThat(waiter.get(20, TimeUnit.SECONDS)).isInstanceOf(InterruptedException.class);
     }
 }

@@ -14,8 +14,8 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.spi.support.Deadlines;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
-import dev.holdfast.lock.testing.TroubledTime;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
 import java.time.Duration;
@@ -122,9 +122,9 @@ class PostgresFreeLockIT extends SchemaPerTest {
     @Test
     void silentConnectionsBlockNoRequestWhileTheClientMayOpenAnother() throws Exception {
         Relay relay = closeLater(new Relay(server.node().address()));
-        TroubledTime time = new TroubledTime();
+        FaultyTime time = new FaultyTime();
         // A periodic probe would start a worker too.
-        time.dropsTimers = true;
+        time.dropTimers();
         LockOptions options =
                 TestServer.options(relay.address()).option("sslmode", "disable").build();
         LockBackend backend = new PostgresLockProvider().open(options, time);

@@ -13,8 +13,8 @@ import dev.holdfast.lock.spi.ReleaseSignals;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
-import dev.holdfast.lock.testing.TroubledTime;
 import dev.holdfast.lock.testing.Wait;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
@@ -33,7 +33,7 @@ import org.springframework.jdbc.datasource.DelegatingDataSource;
 class PostgresHolderSafetyIT extends SchemaPerTest {
     private static final Duration LEASE = Duration.ofMinutes(2);
 
-    private final TroubledTime time = new TroubledTime();
+    private final FaultyTime time = new FaultyTime();
     private final Link link = closeLater(Link.to(server.node()::address));
 
     /** Opens a backend with one connection for requests. */
@@ -57,28 +57,28 @@ class PostgresHolderSafetyIT extends SchemaPerTest {
     private void blockConnection(Hold hold) throws Exception {
         link.delayNextRequest();
         var unused = Background.start(() -> hold.check(Wait.in(LEASE)));
-        Wait.until("the connection is busy", () -> link.delayedBytes() > 0 && time.waiting.size() == 1);
+        Wait.until("the connection is busy", () -> link.delayedBytes() > 0 && time.waitingThreads() == 1);
     }
 
     /** A batch runs in the order of its names, so the renewal would come last in a common batch too. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void renewalOvertakesTheAcquireOfASuspendedCaller(boolean together) throws Exception {
-        time.dropsTimers = true;
+        time.dropTimers();
         LockBackend backend = open("60s");
         Hold kept = grant(backend, "z");
         blockConnection(kept);
         var acquire = Background.start(() -> {
-            time.suspended.add(Thread.currentThread());
+            time.suspendInNextWait();
             return backend.acquire(TestAttempt.of("a", LEASE), Wait.in(LEASE));
         });
-        Wait.until("the acquire is queued", () -> time.waiting.size() == 2);
+        Wait.until("the acquire is queued", () -> time.waitingThreads() == 2);
         var renewal = Background.start(() -> together
                 ? ((RenewTogether) backend)
                         .renew(List.of(new RenewTogether.Renewal(kept, LEASE)), Wait.in(LEASE))
                         .get(0)
                 : kept.renew(LEASE, Wait.in(LEASE)));
-        Wait.until("the renewal is queued", () -> time.waiting.size() == 3);
+        Wait.until("the renewal is queued", () -> time.waitingThreads() == 3);
         link.deliver();
 
         assertThat(renewal.get(20, TimeUnit.SECONDS)).isInstanceOf(HoldState.Held.class);
@@ -97,10 +97,10 @@ class PostgresHolderSafetyIT extends SchemaPerTest {
         LockBackend backend = open("60s");
         Hold kept = grant(backend, "x");
         closeLater(((ReleaseSignals) backend).subscribe("x", () -> {}, soon())::close);
-        time.accepted.set(accepted);
+        time.refuseAfter(accepted);
         Wait.until("a task is refused", () -> {
             var unused = catchThrowable(() -> backend.acquire(TestAttempt.of("x"), soon()));
-            return time.accepted.get() < 0;
+            return time.hasRefused();
         });
         time.recover();
 
@@ -142,7 +142,7 @@ class PostgresHolderSafetyIT extends SchemaPerTest {
     @Test
     void silentConnectionIsAbortedAlthoughItsTimerHasFailed() throws Exception {
         Hold kept = grant(open("1s"), "x");
-        time.dropsTimers = true;
+        time.dropTimers();
         link.delayNextRequest();
         Wait.until("a request hangs", () -> !renews(kept) && link.delayedBytes() > 0);
         Wait.until("a renewal succeeds", () -> renews(kept));

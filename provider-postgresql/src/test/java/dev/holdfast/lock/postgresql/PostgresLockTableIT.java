@@ -18,8 +18,8 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.HostileNames;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
-import dev.holdfast.lock.testing.TroubledTime;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
@@ -157,10 +157,10 @@ class PostgresLockTableIT extends SchemaPerTest {
 
     @Test
     void expiredRowsAreDeletedByAnyClient() throws Exception {
-        TroubledTime time = new TroubledTime();
+        FaultyTime time = new FaultyTime();
         LockBackend backend = new PostgresLockProvider().open(server.options().build(), time);
         closeLater(backend::close);
-        Runnable periodicProbe = time.lastTimerTask;
+        Runnable periodicProbe = time.lastTimerTask();
         grant(backend, TestAttempt.of("kept"));
         server.run(
                 "INSERT INTO holdfast_locks VALUES ('other', 'dead', 'owner', 1, now() - interval '1 min', '{c:1}', 0)");

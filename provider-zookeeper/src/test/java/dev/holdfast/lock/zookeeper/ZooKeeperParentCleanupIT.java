@@ -8,7 +8,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.LockBackend;
-import dev.holdfast.lock.testing.RefusingTime;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
@@ -106,7 +106,7 @@ class ZooKeeperParentCleanupIT {
 
     @Test
     void sweepsResumeAfterATimerAndATaskWereRefused() throws Exception {
-        RefusingTime time = new RefusingTime();
+        FaultyTime time = new FaultyTime();
         // The heartbeat of this session is too slow to be refused in the cleaner's place.
         String uri = "zookeeper://" + server.servers() + "?namespace=refused&session-timeout=60s";
         LockBackend backend = new ZooKeeperLockProvider().open(LockOptions.parse(uri), time);

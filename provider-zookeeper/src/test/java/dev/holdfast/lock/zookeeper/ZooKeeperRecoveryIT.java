@@ -11,7 +11,7 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.testing.Background;
-import dev.holdfast.lock.testing.RefusingTime;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
@@ -71,7 +71,7 @@ class ZooKeeperRecoveryIT extends SingleServerFixture {
     /** Only the heartbeat can replace the session. */
     @Test
     void heartbeatResumesAfterATimerOrATaskWasRefused() throws Exception {
-        RefusingTime time = new RefusingTime();
+        FaultyTime time = new FaultyTime();
         LockOptions options = LockOptions.parse("zookeeper://" + server.servers() + "?session-timeout=1s");
         LockBackend backend = onNamedThread(() -> new ZooKeeperLockProvider().open(options, time));
         try {

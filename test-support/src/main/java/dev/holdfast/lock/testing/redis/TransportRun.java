@@ -10,6 +10,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.ReleaseSignals;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import java.io.BufferedReader;
@@ -55,7 +56,7 @@ final class TransportRun implements AutoCloseable {
                 }));
         for (int interval : List.of(0, 1, 3, 7, 19)) {
             if (interval == 0) {
-                time.refuseTasks();
+                time.refuseAfter(0);
             } else {
                 time.failEveryClockRead(interval);
             }
@@ -193,7 +194,7 @@ final class TransportRun implements AutoCloseable {
     private static boolean succeeds(Callable<Boolean> operation) {
         try {
             return operation.call();
-        } catch (Exception | OutOfMemoryError e) {
+        } catch (Exception | InternalError e) {
             return false;
         }
     }
@@ -202,7 +203,6 @@ final class TransportRun implements AutoCloseable {
     public void close() {
         ended = true;
         time.recover();
-        time.resume();
         backend.close();
         links.forEach(Link::close);
     }

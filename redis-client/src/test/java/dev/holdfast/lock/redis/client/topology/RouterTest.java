@@ -3,8 +3,8 @@ package dev.holdfast.lock.redis.client.topology;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
 
+import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.Wait;
-import dev.holdfast.lock.testing.redis.FaultyTime;
 import java.net.InetSocketAddress;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -19,9 +19,9 @@ class RouterTest implements Discovery, Router.Listener {
     void discoveryResumesAfterItsTimersWereRefused() throws Exception {
         Router router = new Router(this, address -> fail("No request is sent"), time, this);
         try {
-            time.refuseTasks();
-            assertThatThrownBy(() -> router.routes(Wait.inMillis(20_000))).isInstanceOf(OutOfMemoryError.class);
-            assertThatThrownBy(router::refreshSoon).isInstanceOf(OutOfMemoryError.class);
+            time.refuseAfter(0);
+            assertThatThrownBy(() -> router.routes(Wait.inMillis(20_000))).isInstanceOf(InternalError.class);
+            assertThatThrownBy(router::refreshSoon).isInstanceOf(InternalError.class);
             time.recover();
 
             router.routes(Wait.inMillis(20_000));

@@ -1,7 +1,6 @@
-package dev.holdfast.lock.testing.redis;
+package dev.holdfast.lock.testing;
 
 import dev.holdfast.lock.spi.TimeSource;
-import dev.holdfast.lock.testing.Wait;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -10,7 +9,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Real time that can fail like a JVM with a full heap, and can suspend callers like a scheduler without a carrier. */
 public final class FaultyTime implements TimeSource {
-    private static final class InjectedError extends OutOfMemoryError {
+    /** JUnit would not survive an {@link OutOfMemoryError}. */
+    private static final class InjectedError extends InternalError {
         private static final long serialVersionUID = 1L;
     }
 
@@ -18,16 +18,40 @@ public final class FaultyTime implements TimeSource {
     private final Map<Thread, AtomicInteger> callsLeft = new ConcurrentHashMap<>();
 
     private final Set<Thread> suspended = ConcurrentHashMap.newKeySet();
+    private final Set<Thread> suspendedInWait = ConcurrentHashMap.newKeySet();
     private final Set<Thread> waiting = ConcurrentHashMap.newKeySet();
     private final CompletableFuture<Boolean> resumed = new CompletableFuture<>();
     private final AtomicInteger clockReads = new AtomicInteger();
     private final AtomicInteger injected = new AtomicInteger();
-    private volatile boolean refusing;
+    private final AtomicInteger acceptsLeft = new AtomicInteger(Integer.MAX_VALUE);
+    private volatile boolean refusesTasks;
+    private volatile boolean refusesTimers;
+    private volatile boolean dropsTimers;
+    private volatile Runnable lastTimerTask = () -> {};
     private volatile int failingReadInterval;
 
-    /** Makes {@link #execute} and {@link #schedule} throw. */
+    /** Makes {@link #execute} and {@link #schedule} throw after this many more calls. */
+    public void refuseAfter(int calls) {
+        acceptsLeft.set(calls);
+    }
+
+    /** Makes {@link #execute} throw. */
     public void refuseTasks() {
-        refusing = true;
+        refusesTasks = true;
+    }
+
+    /** Makes {@link #schedule} throw. */
+    public void refuseTimers() {
+        refusesTimers = true;
+    }
+
+    /** Makes {@link #schedule} accept tasks and never run them. */
+    public void dropTimers() {
+        dropsTimers = true;
+    }
+
+    public Runnable lastTimerTask() {
+        return lastTimerTask;
     }
 
     /** Makes every n-th reading of the clock throw, which ends tasks and threads at arbitrary points. */
@@ -35,14 +59,32 @@ public final class FaultyTime implements TimeSource {
         failingReadInterval = n;
     }
 
-    /** Ends the errors, and returns how many there were. */
+    /** Ends the errors, resumes suspended threads for good, and returns the number of errors. */
     public int recover() {
-        refusing = false;
+        acceptsLeft.set(Integer.MAX_VALUE);
+        refusesTasks = false;
+        refusesTimers = false;
         failingReadInterval = 0;
+        resumed.complete(true);
         return injected.getAndSet(0);
     }
 
-    /** Suspends the current thread at its n-th call of {@link #execute} or {@link #await}, until {@link #resume}. */
+    public boolean hasRefused() {
+        return injected.get() > 0;
+    }
+
+    /** Waits for an error, and then ends the errors. */
+    public void recoverAfterARefusal() throws Exception {
+        Wait.until("a task or timer is refused", this::hasRefused);
+        recover();
+    }
+
+    /** Suspends the current thread inside its next {@link #await}, until {@link #recover}. */
+    public void suspendInNextWait() {
+        suspendedInWait.add(Thread.currentThread());
+    }
+
+    /** Suspends the current thread at its n-th call of {@link #execute} or {@link #await}, until {@link #recover}. */
     public void suspendAtCall(int n) {
         callsLeft.put(Thread.currentThread(), new AtomicInteger(n));
     }
@@ -51,12 +93,12 @@ public final class FaultyTime implements TimeSource {
         return suspended.size();
     }
 
-    public boolean isWaiting(Thread thread) {
-        return waiting.contains(thread);
+    public int waitingThreads() {
+        return waiting.size();
     }
 
-    public void resume() {
-        resumed.complete(true);
+    public boolean isWaiting(Thread thread) {
+        return waiting.contains(thread);
     }
 
     @Override
@@ -68,14 +110,15 @@ public final class FaultyTime implements TimeSource {
 
     @Override
     public Timer schedule(Runnable task, long atNanos) {
-        failIf(refusing);
-        return Wait.TIME.schedule(quiet(task), atNanos);
+        failIf(refusesTimers || acceptsLeft.decrementAndGet() < 0);
+        lastTimerTask = task;
+        return dropsTimers ? () -> {} : Wait.TIME.schedule(quiet(task), atNanos);
     }
 
     @Override
     public void execute(Runnable task) {
         suspendIfDue();
-        failIf(refusing);
+        failIf(refusesTasks || acceptsLeft.decrementAndGet() < 0);
         Wait.TIME.execute(quiet(task));
     }
 
@@ -86,6 +129,9 @@ public final class FaultyTime implements TimeSource {
             waiting.add(Thread.currentThread());
         }
         try {
+            if (suspendedInWait.contains(Thread.currentThread())) {
+                suspend();
+            }
             return Wait.TIME.await(signal, deadlineNanos);
         } finally {
             waiting.remove(Thread.currentThread());
@@ -95,9 +141,13 @@ public final class FaultyTime implements TimeSource {
     private void suspendIfDue() {
         AtomicInteger left = callsLeft.get(Thread.currentThread());
         if (left != null && left.decrementAndGet() == 0) {
-            suspended.add(Thread.currentThread());
-            resumed.join();
+            suspend();
         }
+    }
+
+    private void suspend() {
+        suspended.add(Thread.currentThread());
+        resumed.join();
     }
 
     private void failIf(boolean condition) {
