@@ -3,11 +3,11 @@ package dev.holdfast.compatibility;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.lock.testing.Jvm;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -48,17 +48,12 @@ record Consumer(Path directory) {
     }
 
     private Run start(Path classes, String main, List<String> arguments) throws IOException {
-        List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1",
-                "-XX:+UseSerialGC",
-                "-cp",
-                classes + File.pathSeparator + directory.resolve("lib") + File.separator + "*",
-                main));
-        command.addAll(arguments);
+        String classPath = classes + File.pathSeparator + directory.resolve("lib") + File.separator + "*";
         Path log = Files.createTempFile(directory, "run-", ".log");
         return new Run(
-                new ProcessBuilder(command)
+                Jvm.java("-cp", classPath, main)
+                        .with(arguments)
+                        .builder()
                         .redirectErrorStream(true)
                         .redirectOutput(log.toFile())
                         .start(),

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -93,13 +94,11 @@ class ElectionIT {
     }
 
     private void start(String candidate, String uri) throws IOException {
-        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-        List<String> command = new ArrayList<>(List.of(java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
-        command.addAll(List.of("-cp", System.getProperty("java.class.path")));
-        command.addAll(List.of(CandidateMain.class.getName(), uri, candidate));
         running.put(
                 candidate,
-                new ProcessBuilder(command)
+                Jvm.java()
+                        .main(CandidateMain.class, uri, candidate)
+                        .builder()
                         .redirectOutput(directory.resolve(candidate).toFile())
                         .redirectError(directory.resolve(candidate + ".err").toFile())
                         .start());

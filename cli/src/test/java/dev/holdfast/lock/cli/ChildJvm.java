@@ -1,5 +1,6 @@
 package dev.holdfast.lock.cli;
 
+import dev.holdfast.lock.testing.Jvm;
 import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -14,16 +15,12 @@ import java.util.stream.Collectors;
 
 /** Runs a child JVM with its own class path. */
 final class ChildJvm {
-    private static final List<String> QUICK_JAVA = List.of(java(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
+    private static final List<String> QUICK_JAVA = Jvm.java().builder().command();
 
     private ChildJvm() {}
 
     /** The exit code and the output of the child. */
     record Result(int exit, String out, String err) {}
-
-    static String java() {
-        return Path.of(System.getProperty("java.home"), "bin", "java").toString();
-    }
 
     /** Returns the JVM arguments that run a main class on a class path. */
     static List<String> main(List<Path> classPath, List<String> properties, Class<?> main, String... arguments) {
@@ -78,9 +75,7 @@ final class ChildJvm {
     }
 
     private static ProcessBuilder builder(List<String> command, Map<String, String> environment) {
-        ProcessBuilder builder = new ProcessBuilder(command);
-        builder.environment().remove("HOLDFAST_URI");
-        builder.environment().remove("HOLDFAST_REQUIRE");
+        ProcessBuilder builder = Jvm.java().builder().command(command);
         builder.environment().putAll(environment);
         return builder;
     }

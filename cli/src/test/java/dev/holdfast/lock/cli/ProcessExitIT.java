@@ -2,10 +2,10 @@ package dev.holdfast.lock.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.sample.ExitWithOpenClients;
 import java.io.BufferedReader;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.RepeatedTest;
@@ -21,9 +21,11 @@ class ProcessExitIT {
     @RepeatedTest(10)
     void aProcessEndsWithinTwoSecondsOfMainWithALeaseHeldAndWaitersBlocked() throws Exception {
         Path application = new JarBuilder().classes(ExitWithOpenClients.class).jar(directory, "application.jar");
-        List<String> command = new ArrayList<>(List.of(ChildJvm.java()));
-        command.addAll(ChildJvm.main(List.of(JarBuilder.lockApi(), application), List.of(), ExitWithOpenClients.class));
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        Process process = Jvm.java()
+                .with(ChildJvm.main(List.of(JarBuilder.lockApi(), application), List.of(), ExitWithOpenClients.class))
+                .builder()
+                .redirectErrorStream(true)
+                .start();
         try (BufferedReader output = process.inputReader()) {
             assertThat(output.readLine()).isEqualTo("main returns");
             assertThat(process.waitFor(2, TimeUnit.SECONDS)).isTrue();

@@ -11,6 +11,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.cli.process.Shell;
 import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,9 +48,9 @@ class RunIT {
     }
 
     private Process startRun(String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of(ChildJvm.java(), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
-        command.addAll(run(arguments));
-        return new ProcessBuilder(command)
+        return Jvm.java()
+                .with(run(arguments))
+                .builder()
                 .redirectErrorStream(true)
                 .redirectOutput(directory.resolve("log").toFile())
                 .start();

@@ -6,6 +6,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.testing.Jvm;
 import java.io.BufferedReader;
 import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
@@ -18,12 +19,9 @@ class SignalWhileWaitingIT {
     @Test
     @Timeout(120)
     void theCommandLeavesTheQueueAndStartsNoProgram() throws Exception {
-        Process child = new ProcessBuilder(
-                        ChildJvm.java(),
-                        "-XX:TieredStopAtLevel=1",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Child.class.getName())
+        Process child = Jvm.java()
+                .main(Child.class)
+                .builder()
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
                 .start();
         try (BufferedReader out = child.inputReader(StandardCharsets.UTF_8)) {

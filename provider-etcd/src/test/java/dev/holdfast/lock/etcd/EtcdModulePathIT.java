@@ -2,10 +2,10 @@ package dev.holdfast.lock.etcd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.testing.Jvm;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 import java.util.stream.Collectors;
@@ -51,23 +51,9 @@ class EtcdModulePathIT {
                         .run(System.out, System.err, "-proc:none", "-p", modules, "-d", classes, descriptor, main))
                 .isZero();
 
-        Path output = dir.resolve("output");
-        Process child = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:TieredStopAtLevel=1",
-                        "-p",
-                        classes + File.pathSeparator + modules,
-                        "-m",
-                        "app/app.Main",
-                        TestCluster.one().uri() + "?operation-timeout=20s")
-                .redirectErrorStream(true)
-                .redirectOutput(output.toFile())
-                .start();
-        try {
-            assertThat(child.waitFor(2, TimeUnit.MINUTES)).isTrue();
-            assertThat(Files.readString(output)).containsPattern("(?m)^RELEASED$");
-        } finally {
-            child.destroyForcibly();
-        }
+        String output = Jvm.java("-p", classes + File.pathSeparator + modules, "-m", "app/app.Main")
+                .with(TestCluster.one().uri() + "?operation-timeout=20s")
+                .run();
+        assertThat(output).containsPattern("(?m)^RELEASED$");
     }
 }

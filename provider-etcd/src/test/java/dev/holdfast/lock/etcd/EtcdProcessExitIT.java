@@ -2,8 +2,8 @@ package dev.holdfast.lock.etcd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -13,14 +13,9 @@ import org.junit.jupiter.api.Test;
 class EtcdProcessExitIT {
     @Test
     void processExitsWhenMainReturns() throws Exception {
-        Process child = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:TieredStopAtLevel=1",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        ExitMain.class.getName(),
-                        TestCluster.one().uri(),
-                        "exit")
+        Process child = Jvm.java()
+                .main(ExitMain.class, TestCluster.one().uri(), "exit")
+                .builder()
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
                 .start();
         try (var out = child.inputReader()) {

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.mysql.cj.MysqlType;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.jdbc.JdbcTokenGuard;
+import dev.holdfast.lock.testing.Jvm;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -59,22 +59,9 @@ class MySqlModulePathIT {
                         .run(null, null, null, "-p", modulePath, "-d", classes, descriptor.toString(), main.toString()))
                 .isZero();
 
-        Path output = directory.resolve("output");
-        Process application = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-p",
-                        modulePath + File.pathSeparator + classes,
-                        "-m",
-                        "app/app.Main",
-                        TestServer.shared().jdbcUrl("mysql", ""))
-                .redirectErrorStream(true)
-                .redirectOutput(output.toFile())
-                .start();
-        try {
-            assertThat(application.waitFor(60, TimeUnit.SECONDS)).isTrue();
-        } finally {
-            application.destroyForcibly();
-        }
-        assertThat(output).content().contains("held: true");
+        String output = Jvm.java("-p", modulePath + File.pathSeparator + classes, "-m", "app/app.Main")
+                .with(TestServer.shared().jdbcUrl("mysql", ""))
+                .run();
+        assertThat(output).contains("held: true");
     }
 }

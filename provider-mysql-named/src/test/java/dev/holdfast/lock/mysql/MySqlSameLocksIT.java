@@ -12,12 +12,12 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -113,25 +113,14 @@ class MySqlSameLocksIT {
     void newConnectionsResolveTheHostAgain(@TempDir Path dir) throws Exception {
         TestServer second = TestServer.second();
         Path hosts = dir.resolve("hosts");
-        Process client = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-Djdk.net.hosts.file=" + hosts,
-                        "-Dsun.net.inetaddr.ttl=0",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        MovingClient.class.getName(),
+        String output = Jvm.java("-Djdk.net.hosts.file=" + hosts, "-Dsun.net.inetaddr.ttl=0")
+                .main(
+                        MovingClient.class,
                         hosts.toString(),
                         server.node().internalAddress().getHostString(),
                         second.node().internalAddress().getHostString())
-                .redirectErrorStream(true)
-                .redirectOutput(dir.resolve("output").toFile())
-                .start();
-        try {
-            assertThat(client.waitFor(60, TimeUnit.SECONDS)).isTrue();
-            assertThat(dir.resolve("output")).content().contains("first held: false, second held: true");
-        } finally {
-            client.destroyForcibly();
-        }
+                .run();
+        assertThat(output).contains("first held: false, second held: true");
     }
 
     /** Takes one lock, gives its host another address, and takes a second lock, which opens a session. */

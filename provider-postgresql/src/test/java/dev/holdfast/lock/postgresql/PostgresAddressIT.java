@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.testing.Jvm;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,22 +19,12 @@ import org.junit.jupiter.api.io.TempDir;
 class PostgresAddressIT extends SchemaPerTest {
     @Test
     void newConnectionsResolveTheNameAgain(@TempDir Path directory) throws Exception {
-        Path log = directory.resolve("log");
-        Process child = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-Djdk.net.hosts.file=" + directory.resolve("hosts"),
-                        "-Dsun.net.inetaddr.ttl=0",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Child.class.getName(),
+        Jvm.java("-Djdk.net.hosts.file=" + directory.resolve("hosts"), "-Dsun.net.inetaddr.ttl=0")
+                .main(
+                        Child.class,
                         server.node().address().getHostString(),
                         Integer.toString(server.node().address().getPort()))
-                .redirectErrorStream(true)
-                .redirectOutput(log.toFile())
-                .start();
-        closeLater(child::destroy);
-        assertThat(child.waitFor(1, TimeUnit.MINUTES)).isTrue();
-        assertThat(child.exitValue()).as(Files.readString(log)).isZero();
+                .run();
         assertThat(server.query("SELECT encode(name, 'escape') FROM holdfast_locks"))
                 .containsExactly("moved");
     }

@@ -3,6 +3,7 @@ package dev.holdfast.lock.zookeeper;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
@@ -43,12 +44,9 @@ class KeyStoresTest {
 
     @Test
     void exitingProcessDeletesItsFiles() throws Exception {
-        Process process = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-Djava.io.tmpdir=" + dir,
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Exit.class.getName())
+        Process process = Jvm.java("-Djava.io.tmpdir=" + dir)
+                .main(Exit.class)
+                .builder()
                 .inheritIO()
                 .start();
         assertThat(process.waitFor()).isEqualTo(1);

@@ -1,14 +1,11 @@
 package dev.holdfast.lock.testing;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -31,30 +28,10 @@ public enum HolderScenario {
 
     /** Runs the scenario against the servers at this URI, which must allow a lease of six seconds. */
     public void assertSurvived(String uri) throws IOException, InterruptedException {
-        Path output = Files.createTempFile("holder-scenario", ".log");
-        ProcessBuilder command = new ProcessBuilder(
-                        javaHome().resolve("bin/java").toString(),
-                        jvmOption,
-                        "-XX:TieredStopAtLevel=1",
-                        "-XX:+UseSerialGC",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        HolderScenarioMain.class.getName(),
-                        name(),
-                        uri)
-                .redirectErrorStream(true)
-                .redirectOutput(output.toFile());
-        Process process = command.start();
-        try {
-            boolean ended = process.waitFor(4, TimeUnit.MINUTES);
-            String text = new String(Files.readAllBytes(output), StandardCharsets.UTF_8);
-            assertThat(ended && process.exitValue() == 0)
-                    .withFailMessage("%s failed:%n%s", this, text.substring(Math.max(0, text.length() - 20_000)))
-                    .isTrue();
-        } finally {
-            process.destroyForcibly();
-            Files.delete(output);
-        }
+        Jvm.at(javaHome())
+                .with(jvmOption)
+                .main(HolderScenarioMain.class, name(), uri)
+                .run();
     }
 
     private Path javaHome() throws IOException {

@@ -79,16 +79,12 @@ public final class NamedServers implements AutoCloseable {
 
     /** Starts the child, and waits until its client is open. */
     public void open(String uri) throws IOException {
-        child = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:TieredStopAtLevel=1",
+        child = Jvm.java(
                         "-Djdk.net.hosts.file=" + hosts,
                         "-Dsun.net.inetaddr.ttl=0",
-                        "-Dsun.net.inetaddr.negative.ttl=0",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Child.class.getName(),
-                        uri)
+                        "-Dsun.net.inetaddr.negative.ttl=0")
+                .main(Child.class, uri)
+                .builder()
                 .redirectError(log.toFile())
                 .start();
         assertThat(child.inputReader().readLine()).as(Files.readString(log)).isEqualTo("open");
