@@ -7,7 +7,8 @@ import java.util.Locale;
  * {@code full}. The value {@code safety} runs only the checks that can find two holders or a falling token, with the
  * rounds of {@link #QUICK}. The value {@code gate} has those rounds too; it leaves out the checks of lock-api alone,
  * random faults, load, faults under permits, asynchronous calls and elections, and most client faults with readers, and
- * adds five seconds to each liveness limit.
+ * adds five seconds to each liveness limit. The values {@code smoke} and {@code regression} divide {@code gate} into a
+ * few checks of mutual exclusion, node loss and token order, and the rest.
  */
 public enum Profile {
     /** A few rounds per check, for every build. */
@@ -21,13 +22,13 @@ public enum Profile {
     /** Returns the profile of this run. */
     public static Profile current() {
         String name = System.getProperty(PROPERTY, "quick");
-        // Safety and gate are no constants, because a new constant would break exhaustive switches.
+        // The other values are not constants, because a new constant would break exhaustive switches.
         return switch (name.toLowerCase(Locale.ROOT)) {
-            case "safety", "gate", "quick" -> QUICK;
+            case "safety", "gate", "smoke", "regression", "quick" -> QUICK;
             case "full" -> FULL;
             default ->
                 throw new IllegalArgumentException(
-                        PROPERTY + " is \"" + name + "\"; expected safety, gate, quick or full");
+                        PROPERTY + " is \"" + name + "\"; expected safety, gate, smoke, regression, quick or full");
         };
     }
 

@@ -12,6 +12,7 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Verifies which checks the gate profile keeps, and which limits it extends. */
@@ -34,6 +35,21 @@ class GateProfileTest {
                         .filter(check -> !check.family().equals("Nemesis"))
                         .toList())
                 .noneMatch(check -> check.isEngineCheck() || check.isSoak());
+    }
+
+    @Test
+    void smokeAndRegressionDivideTheGate() {
+        Suite gate = Catalog.gate();
+        Suite smoke = Catalog.suite("smoke");
+        Suite regression = Catalog.suite("regression");
+
+        assertThat(smoke.checks()).hasSize(7);
+        assertThat(Stream.concat(smoke.checks().stream(), regression.checks().stream()))
+                .containsExactlyInAnyOrderElementsOf(gate.checks());
+        for (Suite part : List.of(smoke, regression)) {
+            assertThat(part.livenessAllowance()).isEqualTo(gate.livenessAllowance());
+            assertThat(part.checks()).allMatch(check -> part.modes(check).equals(gate.modes(check)));
+        }
     }
 
     @Test

@@ -19,6 +19,12 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
     /** The value of {@link Profile#PROPERTY} that selects the backend checks, with generous liveness limits. */
     public static final String GATE = "gate";
 
+    /** The value of {@link Profile#PROPERTY} that selects a few checks of {@link #GATE} for each line of the verdict. */
+    public static final String SMOKE = "smoke";
+
+    /** The value of {@link Profile#PROPERTY} that selects the checks of {@link #GATE} that {@link #SMOKE} omits. */
+    public static final String REGRESSION = "regression";
+
     /** The name of the suite that adapters run. */
     public static final String ADAPTER = "adapter";
 
@@ -27,7 +33,7 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
 
     /** Returns the time that is added to each liveness limit. A check waits for it only if it would otherwise fail. */
     public Duration livenessAllowance() {
-        return name.equals(GATE) || name.equals(ADAPTER) ? GATE_ALLOWANCE : Duration.ZERO;
+        return isWithinGate() || name.equals(ADAPTER) ? GATE_ALLOWANCE : Duration.ZERO;
     }
 
     /** Returns the modes in which the check runs on a backend with shared locks, the exclusive ones first. */
@@ -35,12 +41,12 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
         WithReaders marked = check.method().getAnnotation(WithReaders.class);
         List<Modes> modes = new ArrayList<>(List.of(Modes.EXCLUSIVE));
         if (marked != null) {
-            modes.addAll(name.equals(GATE) ? List.of(marked.gate()) : Modes.WITH_READERS);
+            modes.addAll(isWithinGate() ? List.of(marked.gate()) : Modes.WITH_READERS);
         }
         return modes;
     }
 
-    /** Returns why the suite leaves a check out, or empty if it includes the check. .ci/cases.awk reads the prefixes. */
+    /** Returns why the suite leaves a check out, or empty if it includes the check. .ci/report.awk reads the prefixes. */
     public Optional<String> omission(Check check) {
         if (checks.contains(check)) {
             return Optional.empty();
@@ -48,10 +54,17 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
         if (isSafetyOnly()) {
             return Optional.of("the safety profile has only safety checks");
         }
+        if (!check.isEngineCheck() && !check.isSoak()) {
+            return Optional.of("TIER: the " + name + " profile leaves this check to the other part of the gate");
+        }
         return Optional.of(
                 check.isEngineCheck()
                         ? "ENGINE: the gate profile leaves this check to a run on virtual time"
                         : "SOAK: the gate profile leaves this check to the quick and full profiles");
+    }
+
+    private boolean isWithinGate() {
+        return name.equals(GATE) || name.equals(SMOKE) || name.equals(REGRESSION);
     }
 
     public boolean isSafetyOnly() {

@@ -14,7 +14,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Nested;
@@ -22,6 +24,16 @@ import org.junit.jupiter.api.Test;
 
 /** Finds the checks of {@link LockProviderTck} and groups them into suites. */
 public final class Catalog {
+    /** These checks tolerate a lease that expires on a busy machine. None of them fills the guarantee matrix. */
+    private static final Set<String> SMOKE_CHECKS = Set.of(
+            "E1_secondClientIsRefused",
+            "E1_contendersWhoAskAtOnceAreGrantedOneByOne",
+            "E5_counterLosesNoUpdate",
+            "F1_tokensRiseAcrossClients",
+            "F1_tokensRiseInOrderOfGrantUnderContention",
+            "G4_minorityIsLostWhileOneHoldsAndOthersWait",
+            "G5_majorityIsLostAndNobodyIsGranted");
+
     private static final List<Check> ALL = find();
     private static final Map<Method, Check> BY_METHOD =
             ALL.stream().collect(Collectors.toUnmodifiableMap(Check::method, Function.identity()));
@@ -48,11 +60,13 @@ public final class Catalog {
         return switch (name.toLowerCase(Locale.ROOT)) {
             case Suite.SAFETY -> safety();
             case Suite.GATE -> gate();
+            case Suite.SMOKE -> partOfGate(Suite.SMOKE, Catalog::isSmoke);
+            case Suite.REGRESSION -> partOfGate(Suite.REGRESSION, check -> !isSmoke(check));
             case "quick" -> all(Profile.QUICK);
             case "full" -> all(Profile.FULL);
             default ->
-                throw new IllegalArgumentException(
-                        Profile.PROPERTY + " is \"" + name + "\"; expected safety, gate, quick or full");
+                throw new IllegalArgumentException(Profile.PROPERTY + " is \"" + name
+                        + "\"; expected safety, gate, smoke, regression, quick or full");
         };
     }
 
@@ -87,6 +101,15 @@ public final class Catalog {
                 Suite.ADAPTER,
                 Profile.QUICK,
                 ALL.stream().filter(check -> check.appliesTo(kind)).toList());
+    }
+
+    private static Suite partOfGate(String name, Predicate<Check> included) {
+        return new Suite(
+                name, Profile.QUICK, gate().checks().stream().filter(included).toList());
+    }
+
+    private static boolean isSmoke(Check check) {
+        return SMOKE_CHECKS.contains(check.shortName());
     }
 
     private static List<Check> find() {
