@@ -91,6 +91,7 @@ class ParallelExecutionTest {
                         .map(ParallelExecutionTest::select)
                         .toArray(DiscoverySelector[]::new))
                 .configurationParameter(Report.DIRECTORY_PROPERTY, reports.toString())
+                .configurationParameter(Profile.PROPERTY, "gate")
                 .configurationParameter("junit.jupiter.execution.parallel.enabled", "true")
                 .configurationParameter("junit.jupiter.execution.parallel.config.strategy", "fixed")
                 .configurationParameter("junit.jupiter.execution.parallel.config.fixed.parallelism", "4")

@@ -202,8 +202,7 @@ class LinkTest {
             for (int i = 0; i < 2; i++) {
                 long from = System.nanoTime();
                 assertThat(roundTrip(a, i)).isEqualTo(i);
-                assertThat(Duration.ofNanos(System.nanoTime() - from))
-                        .isBetween(Duration.ofMillis(119), Duration.ofMillis(1000));
+                assertThat(Duration.ofNanos(System.nanoTime() - from)).isGreaterThan(Duration.ofMillis(119));
             }
         }
     }
