@@ -101,9 +101,18 @@ require_build_tools() {
   maven_will_do || die 'There is still no Maven 3.8 or newer.'
 }
 
-# Maven options for a build that leaves the tests and the lint to ./verify.
+# Maven options for a build without the linters, and for one without the tests too.
+unlinted=(-Dspotless.check.skip -Denforcer.skip -Derrorprone=-XDunchecked)
 # shellcheck disable=SC2034 # for the scripts that source this file
-unchecked=(-Dmaven.test.skip -Dspotless.check.skip -Denforcer.skip -Derrorprone=-XDunchecked)
+unchecked=(-Dmaven.test.skip "${unlinted[@]}")
+
+# Reads Maven's output, and prints one line when the build of a module starts.
+show_progress() {
+  local line start='^\[INFO\] Building ([^ ]+) .*(\[[0-9]+/[0-9]+\])'
+  while IFS= read -r line; do
+    if [[ $line =~ $start ]]; then echo "  ${BASH_REMATCH[2]} ${BASH_REMATCH[1]} (at $SECONDS s)"; fi
+  done
+}
 
 # Prints the version of the sources in the current directory.
 project_version() { sed -n 's|^  <version>\(.*\)</version>$|\1|p' pom.xml; }

@@ -3,7 +3,7 @@
 # Prints these lines:
 #   run MODULE CLASS QUALIFIED_NAME  a test class that is selected
 #   omit MODULE CLASS                a test class that is not
-#   full MODULE CLASS[.METHOD]       a class or method that is tagged full; CLASS is * for a method of a base class
+#   full MODULE CLASS                a selected class that has tests with the tag full
 
 BEGIN {
   split(only, names, " ")
@@ -25,18 +25,13 @@ FNR == 1 {
   module = FILENAME; sub(/\/src\/test\/.*/, "", module); sub(/.*\//, "", module)
   qualified = FILENAME; sub(/.*\/src\/test\/java\//, "", qualified); sub(/[.]java$/, "", qualified); gsub(/\//, ".", qualified)
   class = qualified; sub(/.*[.]/, "", class)
-  tagged = in_tagged_class = 0
-  if (class !~ /(Test|IT)$/) class = "*"
-  else if ((part_of(module "/" class) in selected) || (module in selected) || only == "") print "run", module, class, qualified
+  runs = tagged = 0
+  if (class !~ /(Test|IT)$/) next
+  runs = (part_of(module "/" class) in selected) || (module in selected) || only == ""
+  if (runs) print "run", module, class, qualified
   else print "omit", module, class
 }
 
-# The formatter puts each annotation on its own line, and indents members by four spaces.
 /^ *@Tag\("full"\)/ { tagged = 1 }
-tagged && /^([a-z]+ )*class / { if (class != "*" && !/abstract /) print "full", module, class; tagged = 0 }
-tagged && /^    ([a-z]+ )*class / { in_tagged_class = 1; tagged = 0 }
-/^    }/ { in_tagged_class = 0 }
-(tagged || in_tagged_class) && match($0, /void [A-Za-z0-9_]+\(/) {
-  print "full", module, class "." substr($0, RSTART + 5, RLENGTH - 6)
-  tagged = 0
-}
+/^(public )?abstract class / { runs = 0 }
+/^}/ && runs && tagged { print "full", module, class }

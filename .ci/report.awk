@@ -1,47 +1,75 @@
-# Sums the test reports and compares them with .ci/expected-tests. Needs common.awk. The files are the plan,
-# expected-tests and the reports.
-#   -v maven=STATUS     how Maven ended
-#   -v red=1            an earlier check has failed
-#   -v injects=1        all faults can be injected here, so that the ceilings count
-#   -v counts=FILE      where to write a copy of expected-tests with the numbers of this run
-# Prints one line per problem, then "N passed, N failed, N skipped"; exits with 1 if there was a problem.
+# Sums the test reports and compares them with .ci/expected-tests. The files are the output of plan.awk, expected-tests
+# and the reports.
+#   -v tiers="A B"      the tiers that have run: smoke, regression, both, or full
+#   -v maven=STATUS     Maven's exit status
+#   -v maven_log=FILE   Maven's output
+#   -v injects=1        all faults can be injected here, so the skip limits apply
+#   -v variables=TEXT   the environment variables that a container test needs
+# Prints each problem, then "N passed, N failed, N skipped"; exits with 1 if there was a problem.
 
-FILENAME == ARGV[2] {
-  source[++source_lines] = $0
-  sub(/#.*/, "")
-  if (NF == 0) next
-  if (NF < 3 || NF > 4 || $3 !~ /^[1-9][0-9]*$/ || (NF == 4 && $4 !~ /^[0-9]+$/)) {
-    wrong(FILENAME ": line " FNR " is not \"module class minimum [ceiling]\"")
-    next
-  }
-  expected[$1] = 1
-  if (!is_due($1, $2) || ($2 == "*" && ($1 in partial))) next
-  expectation_at[FNR] = ++lines
-  module[lines] = $1; class[lines] = $2; minimum[lines] = $3; ceiling[lines] = $4
+FILENAME == ARGV[1] {
+  if ($1 == "run") running[$2] = 1
+  if ($1 == "omit") omitted[$2, "*"] = omitted[$2, $3] = 1
+  if ($1 == "full" && tiers == "full") minimum[$2, $3] = 0
   next
 }
 
-# A report's header: one <testsuite> a file.
+FILENAME == ARGV[2] {
+  sub(/#.*/, "")
+  if (NF == 0) next
+  if (NF < 4 || NF > 5 || ($3 $4 $5) !~ /^[0-9]+$/) wrong(FILENAME ": line " FNR " is not \"module class smoke regression [skip limit]\"")
+  if ($2 ~ /TckIT$/ && $3 > 0 && $4 > 0) has_tck[$1] = 1
+  due = (tiers ~ /smoke|full/ ? $3 : 0) + (tiers ~ /regression|full/ ? $4 : 0)
+  if (!due || !($1 in running) || (($1, $2) in omitted)) next
+  minimum[$1, $2] = due
+  if (NF == 5 && injects) skip_limit[$1, $2] = $5
+  next
+}
+
+# A report has one <testsuite>. Nested classes count for the outermost class.
 /<testsuite / && !(FILENAME in header) {
   header[FILENAME] = 1
-  where = reporting_module()
+  directory = FILENAME; sub(/\/target\/.*/, "", directory)
+  module = directory; sub(/.*\//, "", module)
+  class = attribute("name"); sub(/[$].*/, "", class); sub(/.*[.]/, "", class)
   ran = attribute("tests") - attribute("skipped")
   bad = attribute("failures") + attribute("errors")
-  failed[where] += bad
-  all_failed += bad; all_passed += ran - bad; all_skipped += attribute("skipped")
-  name = attribute("name")
-  simple = name; sub(/[$].*/, "", simple); sub(/.*[.]/, "", simple)
-  reported[where, simple] = 1
-  for (i = 1; i <= lines; i++) if (module[i] == where && belongs(name, class[i])) { reports[i]++; count[i] += ran }
+  count[module, class] += ran; count[module, "*"] += ran
+  failed += bad; passed += ran - bad; skipped += attribute("skipped")
 }
 
-# A TCK check that was skipped because it could not inject or observe its fault.
-/<skipped/ && /(NO_HOOK|NOT_INJECTABLE): / {
-  for (i = 1; i <= lines; i++) if (module[i] == where && belongs(name, class[i])) untried[i]++
+# JUnit reports the TCK checks of other tiers as skipped.
+/<skipped message="(TIER|ENGINE|SOAK): / { skipped-- }
+/<skipped/ && /(NO_HOOK|NOT_INJECTABLE): / { not_injected[module, class]++ }
+
+/<testcase / { test = attribute("name") }
+/^ *<(failure|error)[ >]/ {
+  message = attribute("message")
+  # The message of a TCK check ends with the command that repeats only that check.
+  if (match(message, /&#10; *repeat: mvn [^&]*$/)) {
+    command = substr(message, RSTART); message = substr(message, 1, RSTART - 1)
+    sub(/^[^:]*: /, variables, command)
+  } else command = command_for_class()
+  wrong(module ": " class (test == "" ? "" : "." plain(test)) ": " plain(message == "" ? attribute("type") : message))
+  print "  report: " FILENAME "\n  repeat: " command
 }
 
-/<testcase / { test = attribute("classname") "." attribute("name") }
-/<(failure|error)[ >]/ { why[++failures] = test ": " plain(attribute("message")) }
+function command_for_class(    options) {
+  options = " -pl " directory " -am" (tiers == "full" ? " -Dholdfast.profile=full" : "") " -Dsurefire.failIfNoSpecifiedTests=false"
+  if (FILENAME ~ /surefire-reports/) return "mvn test" options " -Dtest=" class
+  return variables "mvn verify" options " -Dfailsafe.failIfNoSpecifiedTests=false -Dtest=none -Dit.test=" class
+}
+
+function wrong(sentence) {
+  print "FAILED: " sentence
+  status = 1
+}
+
+function attribute(name,    value) {
+  if (!match($0, " " name "=\"[^\"]*\"")) return ""
+  value = substr($0, RSTART + 1, RLENGTH - 2)
+  return substr(value, index(value, "\"") + 1)
+}
 
 # Decodes an XML attribute value.
 function plain(text) {
@@ -55,39 +83,30 @@ function plain(text) {
   return length(text) > 3000 ? substr(text, 1, 3000) " ..." : text
 }
 
-# Is the class the expected one, with or without its package, or nested in it?
-function belongs(name, wanted) {
-  if (wanted == "*") return 1
-  sub(/[$].*/, "", name)
-  return name == wanted || (length(name) > length(wanted) && substr(name, length(name) - length(wanted)) == "." wanted)
+# Prints the findings of the compiler and the linters, and Maven's closing errors.
+function show_build_errors(    line, shown) {
+  while ((getline line <maven_log) > 0 && shown < 40 && line !~ /To see the full stack trace/) {
+    if (line ~ /^\[ERROR\] ./ || line ~ /^\[WARNING\] .*[.]java:/) { print "  " substr(line, 1, 500); shown++ }
+  }
 }
 
-function write_counts(    i, at) {
-  for (i = 1; i <= source_lines; i++) {
-    at = expectation_at[i]
-    if (!at) print source[i] >counts
-    else printf "%-21s %-26s %d%s\n", module[at], class[at], count[at], (ceiling[at] == "" ? "" : " " untried[at] + 0) >counts
+function check_counts(    key, field, subject) {
+  for (key in minimum) {
+    split(key, field, SUBSEP)
+    subject = field[1] (field[2] == "*" ? "" : ": " field[2])
+    if (!(key in count)) wrong(subject " has no test report")
+    else if (count[key] < minimum[key]) wrong(subject " ran " count[key] " tests; " ARGV[2] " requires " minimum[key])
+    if ((key in skip_limit) && not_injected[key] > skip_limit[key]) wrong(subject " skipped " not_injected[key] " checks for lack of a hook or an injectable fault; " ARGV[2] " allows " skip_limit[key])
   }
 }
 
 END {
   for (i = 3; i < ARGC; i++) if (!(ARGV[i] in header)) wrong(ARGV[i] " is not a complete report")
-  for (where in failed) if (failed[where]) wrong(where ": " failed[where] " failed")
-  for (i = 1; i <= failures; i++) wrong(why[i])
-  for (i = 1; i <= lines; i++) {
-    of = class[i] == "*" ? "" : " of " class[i]
-    if (!reports[i]) wrong(module[i] ": no test" of " ran (no report), expected at least " minimum[i])
-    else if (count[i] < minimum[i]) wrong(module[i] ": only " count[i] + 0 " tests" of " ran, expected at least " minimum[i])
-    if (injects && ceiling[i] != "" && untried[i] > ceiling[i]) wrong(module[i] ": " untried[i] " checks" of " were skipped for lack of a hook or an injectable fault; the limit is " ceiling[i] "")
-  }
-  for (where in running) if (where ~ /^provider-/ && !(where in expected)) wrong(where ": no line in " ARGV[2])
-  if (full) for (key in tagged) {
-    split(key, field, SUBSEP); sub(/[.].*/, "", field[2])
-    key = field[1] SUBSEP field[2]
-    if ((key in planned) && !(key in reported)) { reported[key] = 1; wrong(field[1] ": " field[2] " has tests that are tagged full, but no report") }
-  }
-  if (counts != "") write_counts()
-  if (maven) wrong("Maven ended with status " maven ", see above")
-  printf "%d passed, %d failed, %d skipped\n", all_passed, all_failed, all_skipped
-  exit red
+  for (module in running) if (module ~ /^provider-/ && !(module in has_tck)) wrong(module " has no TCK class in " ARGV[2])
+  # After a failure Maven skips the dependent modules, so their counts mean nothing.
+  if (maven) wrong("Maven ended with status " maven "; its output is in " maven_log)
+  else check_counts()
+  if (maven && !failed) show_build_errors()
+  printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped
+  exit (status || failed)
 }

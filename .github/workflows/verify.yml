@@ -55,5 +55,6 @@ jobs:
         with:
           name: reports-${{ matrix.run }}
           path: |
+            verify-*.log
             **/target/*-reports
             **/target/holdfast-tck
