@@ -34,6 +34,7 @@ class ShedLockBackendsIT {
     void theServerKeepsTheLockForLockAtMostFor(String scheme) throws Exception {
         try (Servers servers = Servers.start(scheme);
                 LoggedWarnings warnings = new LoggedWarnings(HoldfastLockProvider.class);
+                LoggedWarnings clientWarnings = new LoggedWarnings(LockClient.class);
                 LockClient client = LockProviders.open(servers.uri())) {
             SimpleLock lock = new HoldfastLockProvider(client).lock(job).orElseThrow();
             LockStatus.Holder holder =
@@ -53,8 +54,11 @@ class ShedLockBackendsIT {
             assertThat(remaining(servers, "job:extension-1", extension)).isGreaterThan(HOUR.plusMinutes(55));
             assertThat(client.revoke("job:extension-1", extension.id())).isTrue();
             assertThat(lock.extend(HOUR, Duration.ZERO)).isEmpty();
-            Wait.until("the loss is logged", () -> !warnings.messages().isEmpty());
-            assertThat(warnings.messages()).singleElement().asString().contains("lost its lock");
+            Wait.until(
+                    "the loss is logged",
+                    () -> clientWarnings.messages().stream()
+                            .anyMatch(line -> line.matches(".*job:extension-1.* was lost.*")));
+            assertThat(warnings.messages()).isEmpty();
         }
     }
 
