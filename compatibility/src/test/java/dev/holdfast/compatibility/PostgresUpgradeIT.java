@@ -8,10 +8,10 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.Statement;
@@ -72,10 +72,9 @@ class PostgresUpgradeIT {
     }
 
     private static Process run(String jar, String uri) throws Exception {
-        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-        List<String> command = new ArrayList<>(List.of(java, "-XX:TieredStopAtLevel=1", "-jar", jar));
-        command.addAll(List.of("run", "--name", "x", "--wait", "30s", uri, "--", "sh", "-c", "echo $HOLDFAST_TOKEN"));
-        return new ProcessBuilder(command)
+        return Jvm.java("-jar", jar)
+                .with("run", "--name", "x", "--wait", "30s", uri, "--", "sh", "-c", "echo $HOLDFAST_TOKEN")
+                .builder()
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
     }

@@ -9,6 +9,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
 import java.io.File;
@@ -397,12 +398,10 @@ class RollingUpgradeIT {
     }
 
     private Process start(Client version, List<String> arguments) throws IOException {
-        List<String> command = new ArrayList<>();
-        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
-        command.addAll(version.cli());
-        command.addAll(arguments);
-        Process process = new ProcessBuilder(command)
+        Process process = Jvm.java()
+                .with(version.cli())
+                .with(arguments)
+                .builder()
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
         processes.add(process);
