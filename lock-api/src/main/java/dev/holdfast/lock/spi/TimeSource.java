@@ -20,7 +20,10 @@ public interface TimeSource {
     /** Runs a short, non-blocking task once at the given instant of this clock. */
     Timer schedule(Runnable task, long atNanos);
 
-    /** Runs a task on a daemon thread as soon as possible. The task may block. */
+    /**
+     * Runs a task on a daemon thread as soon as possible. The task may block. Once its client is closed, the default time
+     * source drops new tasks, so a backend must not need one to close a connection.
+     */
     void execute(Runnable task);
 
     /**

@@ -11,7 +11,8 @@ import dev.holdfast.lock.spi.LockProvider;
  *
  * <p>A provider opts in by listing {@link #PASSWORD_FILE} in {@link LockProvider#options()}. The client then reads the
  * file or calls the application's supplier in the background. The options that {@link LockProvider#open} receives have
- * the first value as their user and password. A backend must not close a working connection because the value changed.
+ * the first value as their user and password. A backend must not close a working connection because the password
+ * changed.
  */
 public interface CredentialsCache {
     /** The option {@code password-file}: a UTF-8 file that contains the password, and optionally a line break. */
