@@ -14,8 +14,9 @@ import org.springframework.core.env.Environment;
 
 /** The {@code holdfast.*} properties. {@code spring-configuration-metadata.json} describes them for IDEs. */
 public final class HoldfastProperties {
-    /** The options that would inherit another value if they were unset: the application's, or the primary's. */
-    private static final Pattern BLANK_IS_A_VALUE = Pattern.compile("(?i)password|sentinel[-_]?tls.+");
+    /** Unsetting these options would select other locks, inherit another login or certificate, or turn TLS off. */
+    private static final Pattern BLANK_IS_A_VALUE =
+            Pattern.compile("(?i)namespace|password|sentinel[-_]?tls.*|tls|ssl[-_]?mode|(use|require)?ssl");
 
     private final Binder binder;
 

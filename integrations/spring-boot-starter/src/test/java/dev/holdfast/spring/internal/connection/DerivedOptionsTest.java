@@ -25,7 +25,14 @@ class DerivedOptionsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"mysql, password", "redis, sentinel-tls-ca"})
+    @CsvSource({
+        "mysql, password",
+        "zookeeper, namespace",
+        "redis, tls",
+        "mysql, ssl-mode",
+        "postgresql, sslmode",
+        "redis, sentinel-tls-ca"
+    })
     void aBlankValueWithAMeaningStays(String scheme, String option) {
         var environment = new MockEnvironment().withProperty("holdfast.options." + option, "");
         assertThat(new HoldfastProperties(environment).options(scheme).option(option))
