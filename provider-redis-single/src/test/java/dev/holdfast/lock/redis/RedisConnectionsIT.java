@@ -81,7 +81,7 @@ class RedisConnectionsIT extends BackendFixture {
     void anIdleConnectionThatTheServerClosedIsNotUsed() throws Exception {
         granted(backend, TestAttempt.of("x"));
         try (Jedis admin = server.admin()) {
-            Wait.pass(Duration.ofMillis(600));
+            Wait.pass(Duration.ofMillis(60));
             admin.clientKill(ClientKillParams.clientKillParams().type(ClientType.NORMAL));
         }
         busy(backend, TestAttempt.of("x"));

@@ -17,8 +17,11 @@ import java.util.concurrent.atomic.AtomicInteger;
  * cover connecting and logging in.
  */
 public final class OwnConnectionPool implements ConnectionSource {
-    /** A connection that has been idle for longer is validated before use, because the peer may have closed it. */
-    private static final long VALIDATE_AFTER = Duration.ofMillis(500).toNanos();
+    /**
+     * A connection that has been idle for longer is validated before use, which takes 1 ms. The time is shorter than a
+     * server's restart, because a release on a closed connection cannot find out that its lock was lost.
+     */
+    private static final long VALIDATE_AFTER = Duration.ofMillis(50).toNanos();
 
     /** All connections but one are closed when they have been idle for longer. */
     private static final long IDLE_TIMEOUT = Duration.ofSeconds(3).toNanos();
