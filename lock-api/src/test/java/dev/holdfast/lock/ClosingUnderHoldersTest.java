@@ -279,7 +279,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             CompletableFuture<Boolean> takenWhileStopping = new CompletableFuture<>();
             client.acquire(X).onLost(loss -> takenWhileStopping.complete(isTakenAfter(s(2))));
             join(startClosing(client));
-            assertThat(since(0)).isBetween(s(5), ms(5200));
+            assertThat(since(0)).isBetween(ms(4900), ms(5200));
             assertThat(takenWhileStopping).isCompletedWithValue(true);
             assertThat(plain.isHeld()).isFalse();
             assertThat(server.size()).isZero();
@@ -338,6 +338,35 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             open().close();
             assertThat(since(0)).isLessThanOrEqualTo(ms(5500));
             assertThat(warnings).singleElement().asString().contains("has not disconnected");
+        });
+    }
+
+    @Test
+    void aNestedPlainLeaseDoesNotDelayTheListenerOfItsLock() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            CompletableFuture<Boolean> takenWhileStopping = new CompletableFuture<>();
+            client.acquire(X.reentrant()).onLost(loss -> takenWhileStopping.complete(isTakenAfter(s(2))));
+            try (Lease nested = client.acquire(X.reentrant())) {
+                join(startClosing(client));
+                assertThat(nested.isHeld()).isFalse();
+            }
+            assertThat(takenWhileStopping).isCompletedWithValue(true);
+        });
+    }
+
+    @Test
+    void theWaitForPlainLeasesLeavesTimeToReleaseThem() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            List<Lease> leases = new ArrayList<>();
+            for (int i = 0; i < 1000; i++) {
+                leases.add(client.acquire(LockRequest.of("n" + i)));
+            }
+            link.delay(ms(20));
+            join(startClosing(client));
+            assertThat(server.size()).isZero();
+            assertThat(leases).noneMatch(Lease::isHeld);
         });
     }
 }

@@ -285,4 +285,19 @@ class ElectionTest extends VirtualTimeTestBase {
                         "a leads 1", "a stops RELEASED", "b leads 2", "b stops HELD", "a leads 3", "a stops HELD");
         assertThat(warnings).isEmpty();
     }
+
+    @Test
+    void closingAfterSteppingDownWarnsAboutASlowBodyAndDoesNotInterruptItAgain() throws Exception {
+        timed(() -> {
+            try (LockClient client = open()) {
+                try (Election election = client.elect(LEADER, leader("a", s(8)))) {
+                    time.sleep(s(1));
+                    election.leadership().orElseThrow().close();
+                    time.sleep(s(1));
+                }
+                assertThat(warnings).singleElement().asString().contains("keeps the lock");
+            }
+        });
+        assertThat(log).containsExactly("a leads 1", "a stops RELEASED");
+    }
 }

@@ -57,6 +57,17 @@ class LossAtReleaseTest extends VirtualTimeTestBase {
         assertReleasedWithoutLoss(X.lease(s(1)).holdAtLeast(s(5)), ReleaseOutcome.DEFERRED);
     }
 
+    @Test
+    void aDeferredReleaseLogsALockThatEndedBeforeItsLease() throws Exception {
+        timed(() -> {
+            try (LockClient client = open()) {
+                client.run(X.holdAtLeast(s(3)), lease -> server.revoke("holdfast", "x"));
+                time.sleep(s(60));
+            }
+        });
+        assertThat(warnings).singleElement().asString().contains("was lost");
+    }
+
     private void assertReleasedWithoutLoss(LockRequest request, ReleaseOutcome outcome) throws Exception {
         timed(() -> {
             try (LockClient client = open()) {

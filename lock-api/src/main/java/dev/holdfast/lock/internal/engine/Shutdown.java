@@ -34,6 +34,9 @@ final class Shutdown {
     /** The time that a backend gets beyond the deadline, which leaves a margin to the 500 ms of rule C2. */
     private static final long DISCONNECT_TIME = Duration.ofMillis(450).toNanos();
 
+    /** The wait for plain leases ends this much earlier for each lock, so that thousands can still be released. */
+    private static final long TIME_PER_RELEASE = Duration.ofMillis(1).toNanos();
+
     private static final long BODY_POLL_INTERVAL = Duration.ofMillis(10).toNanos();
     private static final LeaseLoss CLIENT_CLOSED =
             new LeaseLoss(LeaseLoss.Cause.SESSION_ENDED, "the client was closed");
@@ -82,7 +85,9 @@ final class Shutdown {
             if (!Deadlines.hasPassed(time, timeoutAt)) {
                 // Loss listeners need time to stop their work, so they are called before the wait for plain leases.
                 endAndFree(lock -> !lock.isUsedByAnotherThread());
-                awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt);
+                long releaseTime = client.table().openLocks().size() * TIME_PER_RELEASE;
+                awaitHolders(
+                        HeldLock::isUsedByAnotherThread, timeoutAt - Math.min(releaseTime, config.closeTimeout() / 2));
             }
             endAndFree(lock -> true);
             if (await(turnsEnded, deadline)) {

@@ -183,7 +183,7 @@ final class PatternDefects {
                 Mutant.of(
                         "releases under a leader's body at the close timeout",
                         CAMPAIGN,
-                        "if (leadership().isPresent()) {",
+                        "if (leadership().isPresent() || hasSteppedDown()) {",
                         "leadership().ifPresent(Lease::close); if (false) {",
                         "its body still runs, but its lease is RELEASED",
                         "T2_closingReleasesOnlyAfterTheBodyReturns"),

@@ -2,6 +2,7 @@ package dev.holdfast.lock.internal.engine.pattern;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.LockEngine;
@@ -140,10 +141,16 @@ public final class Campaign {
         return Optional.ofNullable(term).filter(Lease::isHeld);
     }
 
+    /** Returns whether the application has released the lease of a body that still runs. */
+    private boolean hasSteppedDown() {
+        Lease current = term;
+        return current != null && current.state() == LeaseState.RELEASED;
+    }
+
     private void stop() {
         // A second interrupt would cut the body's cleanup short.
         Interrupter current = stopped.complete(null) ? round : null;
-        if (current != null) {
+        if (current != null && !hasSteppedDown()) {
             current.interrupt();
         }
     }
@@ -156,7 +163,7 @@ public final class Campaign {
         }
         boolean interrupted = Waits.awaitUninterruptibly(
                 time, finished, time.nanoTime() + engine.config().closeTimeout());
-        if (leadership().isPresent()) {
+        if (leadership().isPresent() || hasSteppedDown()) {
             Log.warnDuringShutdown("The leader of " + Names.quoted(request.name())
                     + " has not returned within the close timeout, and keeps the lock until it does. Its body must end"
                     + " when its thread is interrupted");

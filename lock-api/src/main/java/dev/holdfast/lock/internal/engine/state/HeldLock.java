@@ -198,12 +198,12 @@ public final class HeldLock extends Repairable {
     }
 
     /**
-     * Records that the release found the lock gone, and returns whether that is a loss. It is none after a deferred
-     * release, because the lease may run out during the minimum hold time. No loss listener is called (rule S2).
+     * Records that the release found the lock gone, and returns whether that is a loss. It is none if the lease
+     * ran out during the minimum hold time. No loss listener is called (rule S2).
      */
     public boolean markLostBeforeRelease() {
         return mutex.get(() -> {
-            if (state != State.RELEASED || deferred) {
+            if (state != State.RELEASED || (deferred && !validity.isValidAt(time.nanoTime()))) {
                 return false;
             }
             state = State.LOST_BEFORE_RELEASE;
@@ -263,9 +263,12 @@ public final class HeldLock extends Repairable {
         return isValid() && hasHandle(LeaseHandle::protectsAnotherThread);
     }
 
-    /** Like {@link #protectsAnotherThread}, but also counts a plain lease that has no loss listener. */
+    /** Like {@link #protectsAnotherThread}, but also counts a plain lease if no loss listener can stop its work. */
     public boolean isUsedByAnotherThread() {
-        return isValid() && hasHandle(LeaseHandle::isUsedByAnotherThread);
+        return protectsAnotherThread()
+                || (isValid()
+                        && !hasHandle(LeaseHandle::hasLossListener)
+                        && hasHandle(LeaseHandle::wasAcquiredByAnotherLiveThread));
     }
 
     public boolean isUsedByCurrentThread() {

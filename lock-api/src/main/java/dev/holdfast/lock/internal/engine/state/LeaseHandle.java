@@ -241,14 +241,15 @@ public final class LeaseHandle implements LeaseSource {
         return !protectsCurrentThread() && hasRunningBody();
     }
 
-    /** Without a loss listener, nothing can stop the work of the thread that acquired this lease. */
-    boolean isUsedByAnotherThread() {
-        return protectsAnotherThread()
-                || (!hasLossListener
-                        && acquirer != null
-                        && acquirer != Thread.currentThread()
-                        && acquirer.isAlive()
-                        && !JvmShutdown.isExiting(acquirer));
+    boolean hasLossListener() {
+        return hasLossListener;
+    }
+
+    boolean wasAcquiredByAnotherLiveThread() {
+        return acquirer != null
+                && acquirer != Thread.currentThread()
+                && acquirer.isAlive()
+                && !JvmShutdown.isExiting(acquirer);
     }
 
     boolean isUsedByCurrentThread() {
