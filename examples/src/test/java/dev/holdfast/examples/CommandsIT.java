@@ -13,7 +13,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -27,9 +26,6 @@ class CommandsIT {
             Pattern.compile("(\\./holdfast|\\./verify|examples/run|bench/run)((?: +[^\\s`#|&]+)*)");
 
     private static final Pattern SPAN = Pattern.compile("`([^`\\n]+)`");
-
-    @TempDir
-    private Path folder;
 
     record Command(String script, List<String> arguments, String place) {
         @Override
