@@ -43,7 +43,8 @@ FILENAME == ARGV[2] {
 /<skipped/ && /(NO_HOOK|NOT_INJECTABLE): / { not_injected[module, class]++ }
 
 /<testcase / { test = attribute("name") }
-/^ *<(failure|error)[ >]/ {
+/^ *<(failure|error)[ >]/ && ++failures_in[module, class] <= 3 {
+  in_failure = 1; cause = ""
   message = attribute("message")
   # The message of a TCK check ends with the command that repeats only that check.
   if (match(message, /&#10; *repeat: mvn [^&]*$/)) {
@@ -53,10 +54,17 @@ FILENAME == ARGV[2] {
   wrong(module ": " class (test == "" ? "" : "." plain(test)) ": " plain(message == "" ? attribute("type") : message))
   print "  report: " FILENAME "\n  repeat: " command
 }
+in_failure && /^Caused by: / { cause = substr($0, 12, 500) }
+in_failure && /<\/(failure|error|testcase)>/ {
+  if (cause != "") print "  cause:  " cause
+  in_failure = 0
+}
 
 function command_for_class(    options) {
   options = " -pl " directory " -am" (tiers == "full" ? " -Dholdfast.profile=full" : "") " -Dsurefire.failIfNoSpecifiedTests=false"
   if (FILENAME ~ /surefire-reports/) return "mvn test" options " -Dtest=" class
+  # Without the releases and applications that ./verify builds, these tests are skipped.
+  if (tiers == "full" && module == "compatibility") return "./verify --full compatibility"
   return variables "mvn verify" options " -Dfailsafe.failIfNoSpecifiedTests=false -Dtest=none -Dit.test=" class
 }
 
@@ -83,11 +91,15 @@ function plain(text) {
   return length(text) > 3000 ? substr(text, 1, 3000) " ..." : text
 }
 
-# Prints the findings of the compiler and the linters, and Maven's closing errors.
-function show_build_errors(    line, shown) {
+# Prints the findings of the compiler and the linters, and Maven's closing errors, which name a crashed test class.
+function show_build_errors(    line, last, closing, shown) {
   while ((getline line <maven_log) > 0 && shown < 40 && line !~ /To see the full stack trace/) {
-    if (line ~ /^\[ERROR\] ./ || line ~ /^\[WARNING\] .*[.]java:/) { print "  " substr(line, 1, 500); shown++ }
+    last = line
+    if (line ~ /BUILD FAILURE/) closing = 1
+    if (line ~ /^\[ERROR\] (\t|See |-> |Command was)/ || printed[line]++) continue
+    if ((line ~ /^\[ERROR\] ./ && (closing || !failed)) || line ~ /^\[WARNING\] .*[.]java:/) { print "  " substr(line, 1, 500); shown++ }
   }
+  if (!shown) print "  " last
 }
 
 function check_counts(    key, field, subject) {
@@ -101,12 +113,16 @@ function check_counts(    key, field, subject) {
 }
 
 END {
+  for (key in failures_in) if (failures_in[key] > 3) {
+    split(key, field, SUBSEP)
+    wrong(field[1] ": " field[2] " has " (failures_in[key] - 3) " more failures in its report")
+  }
   for (i = 3; i < ARGC; i++) if (!(ARGV[i] in header)) wrong(ARGV[i] " is not a complete report")
   for (module in running) if (module ~ /^provider-/ && !(module in has_tck)) wrong(module " has no TCK class in " ARGV[2])
   # After a failure Maven skips the dependent modules, so their counts mean nothing.
   if (maven) wrong("Maven ended with status " maven "; its output is in " maven_log)
   else check_counts()
-  if (maven && !failed) show_build_errors()
+  if (maven) show_build_errors()
   printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped
   exit (status || failed)
 }
