@@ -55,7 +55,7 @@ class ReleaseCommandIT {
                 install_needed
                 mkdir -m 700 keys clone
                 tar -c -C "$ROOT" --exclude=target --exclude=.git . | tar -x -C clone
-                git -C clone init -q && git -C clone add -A
+                git -C clone init -q && git -C clone add -A && git -C clone clean -qfdX
                 git -C clone -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -qm test
                 gpg --batch --pinentry-mode loopback --passphrase "$MAVEN_GPG_PASSPHRASE" \\
                   --quick-gen-key throwaway ed25519 sign never
