@@ -20,7 +20,7 @@ public final class Bench {
             BACKEND is %s (each runs in containers), memory, failover (Redis Sentinel and Cluster),
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
-            --only   measures only these workloads: few, keys, keys_times_ten, pods, hot, single, group, permits, reads
+            --only   measures only these workloads: few, few_remote, keys, keys_times_ten, pods, hot, single, group, permits, reads
             A complete run updates docs/benchmarks.md; any other run writes to bench/target/results.""";
 
     private static final int ROUNDS = 5;

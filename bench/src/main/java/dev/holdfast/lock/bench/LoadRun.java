@@ -164,6 +164,8 @@ final class LoadRun {
         metrics.put(Metric.THROUGHPUT, count / seconds);
         if (workload == Workload.READS) {
             metrics.putAll(waits.metrics(startNanos, endNanos));
+        } else if (workload == Workload.PERMITS) {
+            metrics.put(Metric.PERMITS_IN_USE, count / seconds * workload.holdMillis() / 1e3);
         } else if (workload.roundTripMillis > 0) {
             metrics.put(Metric.PERCENT_OF_LIMIT, 100 * count / seconds / workload.throughputLimit());
         }

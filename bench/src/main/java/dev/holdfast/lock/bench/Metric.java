@@ -5,6 +5,8 @@ enum Metric {
     THROUGHPUT("locks/s"),
     /** Throughput as a percentage of {@link Workload#throughputLimit()}. */
     PERCENT_OF_LIMIT("% of limit"),
+    /** The mean number of holders: throughput times hold time. */
+    PERMITS_IN_USE("permits in use"),
     ACQUIRE_P50("acquire p50 ms"),
     ACQUIRE_P99("acquire p99 ms"),
     WRITER_P99("writer p99 ms"),

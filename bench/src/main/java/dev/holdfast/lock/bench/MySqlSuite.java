@@ -14,9 +14,10 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 
-/** Compares Holdfast with bare named locks, Spring Integration and ShedLock on one MySQL server. */
+/** Compares Holdfast with a minimal token lock, bare named locks, Spring Integration and ShedLock on one MySQL server. */
 final class MySqlSuite implements Suite {
     private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of());
     private static final Peer WITHOUT_TOKENS = Peer.holdfast("Holdfast, `fencing=none`", Map.of("fencing", "none"));
@@ -24,6 +25,9 @@ final class MySqlSuite implements Suite {
     private static final Peer GET_LOCK = new Peer(
             "bare `GET_LOCK`",
             servers -> Peer.sessionLock(pool(servers), "SELECT GET_LOCK(?, 3600)", "SELECT RELEASE_LOCK(?)"));
+
+    private static final Peer MINIMAL =
+            new Peer(MinimalTokenLocks.NAME, servers -> MinimalTokenLocks.mySql(pool(servers)));
 
     private static final Peer SPRING = new Peer("Spring Integration JDBC", servers -> Peer.springJdbc(pool(servers)));
 
@@ -35,7 +39,7 @@ final class MySqlSuite implements Suite {
     private static MysqlDataSource source(LockOptions servers) {
         MysqlDataSource source = new MysqlDataSource();
         source.setUrl("jdbc:mysql://" + LockOptions.show(servers.hosts(3306).get(0)) + "/" + servers.path()
-                + "?sslMode=DISABLED&allowPublicKeyRetrieval=true");
+                + "?sslMode=DISABLED&allowPublicKeyRetrieval=true&allowMultiQueries=true");
         source.setUser(servers.user().orElse(""));
         source.setPassword(servers.password().orElse(""));
         return source;
@@ -61,6 +65,11 @@ final class MySqlSuite implements Suite {
     @Override
     public Peer baseline() {
         return GET_LOCK;
+    }
+
+    @Override
+    public Optional<Peer> minimalTokenLock() {
+        return Optional.of(MINIMAL);
     }
 
     @Override
@@ -105,6 +114,9 @@ final class MySqlSuite implements Suite {
             statement.execute("CREATE TABLE IF NOT EXISTS shedlock (name VARCHAR(64) NOT NULL, lock_until"
                     + " TIMESTAMP(3) NOT NULL, locked_at TIMESTAMP(3) NOT NULL, locked_by VARCHAR(255) NOT NULL,"
                     + " PRIMARY KEY (name))");
+            for (String sql : MinimalTokenLocks.MYSQL_SETUP) {
+                statement.execute(sql);
+            }
         }
         return new ServerStats() {
             @Override

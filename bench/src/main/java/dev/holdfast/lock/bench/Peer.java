@@ -111,10 +111,14 @@ record Peer(String name, Map<String, String> options, Opener opener) {
                         if (lock.isPresent()) {
                             return lock.get()::unlock;
                         }
-                        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
+                        pauseBeforeRetry();
                     }
                 },
                 resources);
+    }
+
+    static void pauseBeforeRetry() {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
     }
 
     /** Returns a database's session lock. A caller pins a pooled connection while it waits for the lock or holds it. */
@@ -132,7 +136,8 @@ record Peer(String name, Map<String, String> options, Opener opener) {
                 pool);
     }
 
-    private static void call(Connection connection, String query, String name) throws SQLException {
+    /** Runs a query that must return true for the lock name. */
+    static void call(Connection connection, String query, String name) throws SQLException {
         try (PreparedStatement statement = connection.prepareStatement(query)) {
             statement.setString(1, name);
             try (ResultSet row = statement.executeQuery()) {

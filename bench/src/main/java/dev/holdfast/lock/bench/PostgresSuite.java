@@ -10,10 +10,11 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** Compares Holdfast with advisory locks, ShedLock and Spring Integration on one PostgreSQL server. */
+/** Compares Holdfast with a minimal token lock, advisory locks, ShedLock and Spring Integration on one PostgreSQL server. */
 final class PostgresSuite implements Suite {
     private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of());
 
@@ -28,6 +29,9 @@ final class PostgresSuite implements Suite {
                     pool(servers),
                     "SELECT true FROM pg_advisory_lock(hashtextextended(?, 0))",
                     "SELECT pg_advisory_unlock(hashtextextended(?, 0))"));
+
+    private static final Peer MINIMAL =
+            new Peer(MinimalTokenLocks.NAME, servers -> MinimalTokenLocks.postgres(pool(servers)));
 
     private static final Peer SPRING = new Peer("Spring Integration JDBC", servers -> Peer.springJdbc(pool(servers)));
 
@@ -60,6 +64,11 @@ final class PostgresSuite implements Suite {
     @Override
     public Peer baseline() {
         return SHEDLOCK;
+    }
+
+    @Override
+    public Optional<Peer> minimalTokenLock() {
+        return Optional.of(MINIMAL);
     }
 
     @Override
@@ -106,6 +115,7 @@ final class PostgresSuite implements Suite {
     public ServerStats prepare(LockOptions servers) throws SQLException {
         Connection admin = source(servers).getConnection();
         try (Statement statement = admin.createStatement()) {
+            statement.execute(MinimalTokenLocks.POSTGRES_SETUP);
             for (String table : PeerTables.DEFINITIONS) {
                 statement.execute(table);
             }

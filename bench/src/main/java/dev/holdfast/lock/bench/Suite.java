@@ -38,6 +38,11 @@ interface Suite {
         return List.of();
     }
 
+    /** Returns the cheapest lock that commits a token with each grant, if the backend is a SQL database. */
+    default Optional<Peer> minimalTokenLock() {
+        return Optional.empty();
+    }
+
     /** Returns the semaphores of other libraries. */
     default List<Peer> semaphores() {
         return List.of();
@@ -58,11 +63,18 @@ interface Suite {
         if (workload == Workload.READS) {
             return readWriteLocks();
         }
+        if (workload == Workload.FEW_REMOTE) {
+            return minimalTokenLock()
+                    .map(minimal -> List.of(holdfast(), minimal))
+                    .orElse(List.of());
+        }
         Stream<Peer> rivals = switch (workload) {
             case KEYS_TIMES_TEN -> Stream.of();
             case GROUP -> groupLocks().stream();
-            case PERMITS -> semaphores().stream();
-            default -> Stream.concat(Stream.of(baseline()), others(workload).stream());
+            case PERMITS -> Stream.concat(Stream.of(SemaphoreControl.of(holdfast())), semaphores().stream());
+            default ->
+                Stream.of(minimalTokenLock().stream(), Stream.of(baseline()), others(workload).stream())
+                        .flatMap(peers -> peers);
         };
         return Stream.concat(Stream.of(holdfast()), rivals).toList();
     }

@@ -6,6 +6,8 @@ import java.time.Duration;
 enum Workload {
     /** A few instances with a few callers each, which lock different keys for a short time. */
     FEW("few", 4, 4, 1, Names.UNIQUE),
+    /** {@link #FEW} with a distant database, so that round trips limit the throughput and CPU time does not. */
+    FEW_REMOTE("few remote", 4, 4, 10, Names.UNIQUE),
     /** A service that locks many different keys across a network. */
     KEYS("keys", 1, 128, 2, Names.UNIQUE),
     /** {@link #KEYS} with ten times the callers, on virtual threads if the JVM has them. */
@@ -18,8 +20,8 @@ enum Workload {
     SINGLE("single", 1, 1, 0, Names.REUSED),
     /** One caller that takes {@link #GROUP_SIZE} free locks at once. */
     GROUP("group", 1, 1, 2, Names.UNIQUE),
-    /** Many instances of a service that share the permits of one semaphore. */
-    PERMITS("permits", 16, 1, 1, Names.SHARED),
+    /** A few instances whose threads share the permits of one semaphore. */
+    PERMITS("permits", 4, 16, 2, Names.SHARED),
     /** A few instances whose threads share one read-write lock, and mostly read. */
     READS("reads", 4, 8, 1, Names.SHARED);
 
@@ -58,14 +60,14 @@ enum Workload {
 
     /** Returns how many threads may hold one name at once, apart from readers. */
     int permits() {
-        return this == PERMITS ? 4 : 1;
+        return this == PERMITS ? 32 : 1;
     }
 
     int holdMillis() {
         return switch (this) {
             case PERMITS -> 100;
             case READS -> 5;
-            case FEW -> 2;
+            case FEW, FEW_REMOTE -> 2;
             default -> names == Names.SHARED ? 1 : 0;
         };
     }
@@ -77,13 +79,10 @@ enum Workload {
 
     /**
      * Returns the locks per second that network delay and hold time allow. A free lock takes two round trips and the
-     * hold time per thread; a contended lock takes one round trip and the hold time, whatever the number of threads. The limit of
-     * a semaphore counts only the hold time. {@link #READS} has no such limit.
+     * hold time per thread; a contended lock takes one round trip and the hold time, whatever the number of threads.
+     * {@link #PERMITS} and {@link #READS} have no such limit.
      */
     double throughputLimit() {
-        if (this == PERMITS) {
-            return permits() * 1000.0 / holdMillis();
-        }
         return names == Names.SHARED
                 ? 1000.0 / (roundTripMillis + holdMillis())
                 : threads() * 1000.0 / (2 * roundTripMillis + holdMillis());

@@ -94,7 +94,8 @@ class BenchTest {
     @Test
     void countsViolationsOnlyForASemaphoreThatAdmitsTooManyHolders() throws Exception {
         assertThat(violations(HOLDFAST, Workload.PERMITS)).isZero();
-        assertThat(violations(NO_LOCK, Workload.PERMITS)).isPositive();
+        assertThat(violations(SemaphoreControl.of(HOLDFAST), Workload.PERMITS)).isZero();
+        Wait.until("the holders outnumber the permits", () -> violations(NO_LOCK, Workload.PERMITS) > 0);
     }
 
     @Test
@@ -160,6 +161,20 @@ class BenchTest {
         }
     }
 
+    @Test
+    void reportShowsThePermitsInUseBesideTheControl(@TempDir Path directory) throws Exception {
+        try (Deployment deployment = Deployment.existing(new MemorySuite(), "memory://bench-test")) {
+            Results results = new Results();
+            results.add(HOLDFAST, Workload.PERMITS, Map.of(Metric.PERMITS_IN_USE, 27.0));
+            results.add(SemaphoreControl.of(HOLDFAST), Workload.PERMITS, Map.of(Metric.PERMITS_IN_USE, 30.0));
+            new Report(results, List.of(deployment), List.of(Workload.PERMITS, Workload.FEW_REMOTE))
+                    .write(directory, "");
+            assertThat(directory.resolve("benchmarks.md"))
+                    .content()
+                    .containsSubsequence("permits in use", "**Holdfast** | 27.0", "32 plain Holdfast locks | 30.0");
+        }
+    }
+
     private static int violations(Peer peer, Workload workload) throws Exception {
         try (Deployment deployment = Deployment.existing(new MemorySuite(), "memory://bench-test")) {
             LoadRun run = new LoadRun(workload, "lock");
@@ -187,6 +202,5 @@ class BenchTest {
         assertThat(Workload.KEYS.throughputLimit()).isEqualTo(32_000);
         assertThat(Workload.PODS.throughputLimit()).isEqualTo(500);
         assertThat(Workload.HOT.throughputLimit()).isEqualTo(500);
-        assertThat(Workload.PERMITS.throughputLimit()).isEqualTo(40);
     }
 }

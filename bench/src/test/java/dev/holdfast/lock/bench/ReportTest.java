@@ -25,6 +25,19 @@ class ReportTest {
     }
 
     @Test
+    void theChartComparesADatabaseWithALockThatCommitsAToken() {
+        Map<String, Double> throughput = Map.of("Holdfast", 100.0, MinimalTokenLocks.NAME, 125.0);
+        for (Suite suite : List.of(new PostgresSuite(), new MySqlSuite())) {
+            Results results = new Results();
+            for (Peer peer : suite.peers(Workload.FEW)) {
+                results.add(peer, Workload.FEW, Map.of(Metric.THROUGHPUT, throughput.getOrDefault(peer.name(), 500.0)));
+            }
+            assertThat(Report.bar(results, suite, Workload.FEW))
+                    .isEqualTo(new BarChart.Bar("few: minimal token lock", Series.of(0.8)));
+        }
+    }
+
+    @Test
     void aLibraryThatRunsOnFreeLocksAlsoRunsUnderContention() {
         for (Suite suite : Suite.all()) {
             assertThat(suite.peers(Workload.PODS)).containsAll(suite.peers(Workload.FEW));
