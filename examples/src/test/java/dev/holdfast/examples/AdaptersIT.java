@@ -1,5 +1,6 @@
 package dev.holdfast.examples;
 
+import org.junit.jupiter.params.provider.CsvSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
@@ -150,7 +151,46 @@ class AdaptersIT {
         }
     }
 
-    /** An adapter for the second release only ever got leases from a second to a minute. */
+    @Tag("full")
+@ParameterizedTest
+@CsvSource({"G8_timedOutRequestRacesWithTheSameCaller, the late request has freed the lock", "L9, has released its lost lease"})
+void ownerPerLeaseLengthFailsAndOwnerPerAcquisitionPasses(String check, String cause) throws Exception {
+System.setProperty("holdfast.tck.only", check);
+try {
+assertThatThrownBy(() -> verify("owner-per-length", server -> new InstancePerLease(server, false))).hasMessageContainingAll("Mutual exclusion:    FAILED", "evidence: two holders", cause);
+assertThat(verify("instance-per-length", server -> new InstancePerLease(server, true))).contains("1 check passed");
+} finally {
+System.clearProperty("holdfast.tck.only");
+}
+}
+
+/** Adapts a library whose instances each have one lease length, an ID and their own connections. */
+private static final class InstancePerLease implements LockAdapter {
+private record Owner(SetNxAdapter instance, String id) {}
+
+private final Map<Duration, Owner> instances = new ConcurrentHashMap<>();
+private final Map<String, Owner> owners = new ConcurrentHashMap<>();
+private final InetSocketAddress server;
+private final boolean uniqueOwners;
+
+InstancePerLease(InetSocketAddress server, boolean uniqueOwners) { this.server = server; this.uniqueOwners = uniqueOwners; }
+
+@Override public boolean tryLock(String name, String owner, Duration lease) {
+Owner shared = instances.computeIfAbsent(lease, length -> new Owner(new SetNxAdapter(server), owner));
+Owner actual = uniqueOwners ? new Owner(shared.instance(), owner) : shared;
+owners.put(owner, actual);
+return actual.instance().tryLock(name, actual.id(), lease);
+}
+
+@Override public void unlock(String name, String owner) {
+Owner actual = owners.remove(owner);
+actual.instance().unlock(name, actual.id());
+}
+
+@Override public void close() { instances.values().forEach(owner -> owner.instance().close()); }
+}
+
+/** An adapter for the second release only ever got leases from a second to a minute. */
     @Tag("full")
     @Test
     void lockThatRejectsUnusualLeasesPasses() throws Exception {

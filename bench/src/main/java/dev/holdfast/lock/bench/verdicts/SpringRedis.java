@@ -4,12 +4,13 @@ import io.lettuce.core.resource.ClientResources;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /** Connects Spring Data Redis, with methods that both version 2.7 and the current version have. */
 final class SpringRedis {
-    /** The clients share threads, but no connections. */
+    /** The Lettuce clients share threads, but no connections. */
     private static final ClientResources THREADS = ClientResources.create();
 
     private SpringRedis() {}
@@ -23,6 +24,14 @@ final class SpringRedis {
                         .build());
         connections.afterPropertiesSet();
         connections.getConnection().close(); // opens the shared connection
+        return connections;
+    }
+
+    /** Uses the defaults of Spring Data Redis: a connection pool, and a timeout of two seconds. */
+    static JedisConnectionFactory connectWithJedis(InetSocketAddress server) {
+        JedisConnectionFactory connections =
+                new JedisConnectionFactory(new RedisStandaloneConfiguration(server.getHostString(), server.getPort()));
+        connections.afterPropertiesSet();
         return connections;
     }
 }

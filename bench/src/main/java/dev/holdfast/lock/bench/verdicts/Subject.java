@@ -41,7 +41,15 @@ record Subject(String name, String title, String artifact, Server server, String
                     "Spring Integration",
                     "spring-integration-redis",
                     Server.REDIS,
-                    SpringIntegration5Adapter.class),
+                    OldSpringIntegrationAdapter.class,
+                    "lettuce"),
+            of(
+                    "spring6-redis",
+                    "Spring Integration (Jedis)",
+                    "spring-integration-redis",
+                    Server.REDIS,
+                    OldSpringIntegrationAdapter.class,
+                    "jedis"),
             of(
                     "spring-redis",
                     "Spring Integration",
@@ -91,9 +99,10 @@ record Subject(String name, String title, String artifact, Server server, String
      */
     List<String> jvm(Path target) {
         String classPath = System.getProperty("java.class.path");
-        if (adapter.equals(SpringIntegration5Adapter.class.getName())) {
-            classPath =
-                    target.toAbsolutePath().resolve("spring5") + File.separator + "*" + File.pathSeparator + classPath;
+        if (adapter.equals(OldSpringIntegrationAdapter.class.getName())) {
+            // The POM copies each old version to the directory that begins the lock's name.
+            Path jars = target.toAbsolutePath().resolve(name.substring(0, name.indexOf('-')));
+            classPath = jars + File.separator + "*" + File.pathSeparator + classPath;
         }
         return new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),

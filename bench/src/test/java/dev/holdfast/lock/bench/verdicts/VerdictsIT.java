@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Runs one lock as {@code bench/verdicts} does. */
+/** Runs locks as {@code bench/verdicts} does. */
 @Tag("full")
 @Timeout(400)
 class VerdictsIT {
@@ -27,5 +27,20 @@ class VerdictsIT {
                 .containsEntry("stale unlock", "passed")
                 // Lettuce keeps its connection after a timeout, so the TCK cannot create this race.
                 .containsEntry("timed-out request", "not tested");
+    }
+
+    @Test
+    void springIntegration6OnJedisFailsForALateUnlock() throws Exception {
+        Subject subject = Subject.named("spring6-redis");
+        Path target = Path.of("target");
+        assertThat(Verdicts.run(subject, target)).isTrue();
+
+        String report = Files.readString(Verdicts.report(subject, target));
+        VerdictTable.Column column = VerdictTable.Column.of(subject, report);
+        assertThat(report).contains("the late request has freed the lock");
+        assertThat(column.heading()).isEqualTo("Spring Integration (Jedis) 6.2.0");
+        assertThat(column.cells())
+                .containsEntry("timed-out request", "**FAILED**")
+                .containsEntry("delayed request", "passed");
     }
 }

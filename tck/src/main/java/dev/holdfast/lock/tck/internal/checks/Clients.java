@@ -1,6 +1,8 @@
 package dev.holdfast.lock.tck.internal.checks;
 
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 
@@ -10,6 +12,20 @@ final class Clients {
     static final String LONG_TIMEOUT = "operation-timeout=5s";
 
     private Clients() {}
+
+    /**
+     * Returns whether a client may have another owner ID for each lease length. If a library fixes the lease per
+     * instance, its adapter needs one instance for each length. A race between two acquisitions of one client must
+     * then also run with equal leases.
+     */
+    static boolean ownerMayDependOnLease(CheckContext ctx) {
+        return ctx.isAdapter() && !ctx.isAdapter(LockKind.WATCHDOG) && !ctx.isAdapter(LockKind.SESSION);
+    }
+
+    /** Returns the request for both acquisitions of such a race. Its lease expires soon, but outlasts the probes. */
+    static LockRequest equalLease(CheckContext ctx, String name) {
+        return LockRequest.of(name).fixedLease(ctx.lease().multipliedBy(3));
+    }
 
     /** Opens a client and establishes its connections. Timeouts are retried, because setup is not under test. */
     static TestClient connected(CheckContext ctx, String... options) throws Exception {

@@ -109,9 +109,12 @@ public interface InterleavingChecks {
     @ForAdapters
     @WithReaders
     default void required_G8_timedOutRequestRacesWithTheSameCaller(CheckContext ctx) throws Exception {
+        Rival[] rivals = Clients.ownerMayDependOnLease(ctx)
+                ? new Rival[] {Rival.SAME_CALLER, Rival.SAME_CALLER_AND_LEASE}
+                : new Rival[] {Rival.SAME_CALLER};
         new InterleavingSweep(ctx)
-                .add(SweptOperation.RELEASE, Rival.SAME_CALLER)
-                .add(SweptOperation.ACQUIRE, Rival.SAME_CALLER)
+                .add(SweptOperation.RELEASE, rivals)
+                .add(SweptOperation.ACQUIRE, rivals)
                 .run();
     }
 

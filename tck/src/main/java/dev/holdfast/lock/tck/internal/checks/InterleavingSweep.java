@@ -6,6 +6,7 @@ import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.checks.InterleavingTrial.Plan;
 import dev.holdfast.lock.tck.internal.checks.InterleavingTrial.Rival;
+import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -101,6 +103,10 @@ final class InterleavingSweep {
             if (permits > 0) {
                 RUNNING.acquire(permits);
             }
+            // A trial that blocks forever must not keep its permits from later checks.
+            AtomicInteger held = new AtomicInteger(permits);
+            Action release = () -> RUNNING.release(held.getAndSet(0));
+            ctx.onCleanup(release);
             try {
                 Others others = others();
                 InterleavingTrial trial = trial(plan, others);
@@ -114,17 +120,17 @@ final class InterleavingSweep {
                         }
                     } finally {
                         close(others);
-                        RUNNING.release(permits);
+                        release.run();
                     }
                 });
             } catch (Exception | Error e) {
-                RUNNING.release(permits);
+                release.run();
                 throw e;
             }
         }
         scenarios.await();
         ctx.assumeApplicable(
-                !trials.stream().allMatch(InterleavingTrial::wasVoid),
+                trials.stream().anyMatch(InterleavingTrial::createdRace),
                 "a caller does not give up a delayed request and take the lock over another connection");
     }
 
@@ -179,7 +185,7 @@ final class InterleavingSweep {
 
     private InterleavingTrial trial(Plan plan, Others others) throws Exception {
         // A client that is still waiting when its request is delivered goes on with the rest of the operation.
-        Duration timeout = plan.operation().followsTimeout() || plan.rival() == Rival.SAME_CALLER
+        Duration timeout = plan.operation().followsTimeout() || plan.rival().isSameCaller()
                 ? ctx.operationTimeout()
                 : InterleavingTrial.expiryLimit(ctx).plusSeconds(5);
         TestClient client = Clients.connected(ctx, "operation-timeout=" + timeout.toMillis() + "ms");

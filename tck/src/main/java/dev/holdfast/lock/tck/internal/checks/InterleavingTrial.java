@@ -48,7 +48,13 @@ final class InterleavingTrial {
         /** Has the lock revoked, takes it with a shorter lease than the client's, and crashes. */
         REVOKES_AND_CRASHES,
         /** Is the client's own caller, which gives up its request and takes the lock again over another connection. */
-        SAME_CALLER
+        SAME_CALLER,
+        /** Like {@link #SAME_CALLER}, with equal leases; see {@link Clients#ownerMayDependOnLease}. */
+        SAME_CALLER_AND_LEASE;
+
+        boolean isSameCaller() {
+            return this == SAME_CALLER || this == SAME_CALLER_AND_LEASE;
+        }
     }
 
     /**
@@ -84,7 +90,7 @@ final class InterleavingTrial {
 
     private boolean revoked;
     private boolean reset;
-    private volatile boolean sameCallerWasGranted;
+    private volatile boolean sameCallerWasProbed;
 
     /** The time from the start of the rival's wait until the held request made its call block, if that happened. */
     private @Nullable Duration rivalBlockedAfter;
@@ -118,6 +124,9 @@ final class InterleavingTrial {
 
     /** Returns the client's request in exclusive mode. */
     LockRequest request() {
+        if (plan.rival() == Rival.SAME_CALLER_AND_LEASE) {
+            return Clients.equalLease(ctx, name);
+        }
         if (plan.operation() == SweptOperation.WAIT_FOR_FIXED_LEASE) {
             return LockRequest.of(name).fixedLease(ctx.lease());
         }
@@ -127,7 +136,7 @@ final class InterleavingTrial {
     /** Starts counting the client's requests. */
     void arm() {
         client.recordFault(Fault.LATE_REQUEST);
-        if (plan.rival() == Rival.SAME_CALLER) {
+        if (plan.rival().isSameCaller()) {
             client.route().delayRequestAfter(plan.index());
         } else {
             client.route().holdRequestsAfter(plan.index(), plan.partial());
@@ -178,14 +187,18 @@ final class InterleavingTrial {
         run(
                 switch (plan.rival()) {
                     case REVOKES_AND_CRASHES -> this::assertRivalIsNotExtended;
-                    case SAME_CALLER -> this::assertSameCallerIsUnharmed;
+                    case SAME_CALLER, SAME_CALLER_AND_LEASE -> this::assertSameCallerIsUnharmed;
                     default -> this::assertRivalIsUnharmed;
                 });
     }
 
-    /** Returns whether the trial could not create its race, because the same caller did not get the lock again. */
-    boolean wasVoid() {
-        return plan.rival() == Rival.SAME_CALLER && !sameCallerWasGranted;
+    /** Returns whether the trial created the race without which its check must not pass. */
+    boolean createdRace() {
+        if (!plan.rival().isSameCaller()) {
+            return true;
+        }
+        boolean sameOwner = plan.rival() == Rival.SAME_CALLER_AND_LEASE && plan.operation() == SweptOperation.RELEASE;
+        return sameCallerWasProbed && (sameOwner || !Clients.ownerMayDependOnLease(ctx));
     }
 
     /** Returns how long the rival of {@link #run()} had waited when its call blocked, or empty if it did not block. */
@@ -223,7 +236,7 @@ final class InterleavingTrial {
         try {
             held = startAndAwaitHeldRequest();
         } catch (MissingHook e) {
-            if (plan.rival() != Rival.SAME_CALLER || plan.index() == 0) {
+            if (!plan.rival().isSameCaller() || plan.index() == 0) {
                 throw e;
             }
             held = false;
@@ -257,9 +270,11 @@ final class InterleavingTrial {
         }
     }
 
-    /** Requests the lock with a long lease, and returns empty if it is busy or the servers do not respond. */
+    /** Requests the lock as the next holder, and returns empty if it is busy or the servers do not respond. */
     private Optional<Lease> tryAcquire(TestClient caller, Duration wait) throws InterruptedException {
-        LockRequest request = ctx.requestWithDefaultLease(name).waitUpTo(wait);
+        LockRequest request = plan.rival() == Rival.SAME_CALLER_AND_LEASE
+                ? request().waitUpTo(wait.plus(request().lease()))
+                : ctx.requestWithDefaultLease(name).waitUpTo(wait);
         // The same caller comes back as a reader, which a late request of either mode could mistake for its own.
         boolean staysReader = caller == client && modes == Modes.SHARED_HOLDER;
         try {
@@ -270,6 +285,10 @@ final class InterleavingTrial {
     }
 
     private boolean startAndAwaitHeldRequest() throws Exception {
+        if (plan.rival() == Rival.SAME_CALLER_AND_LEASE) {
+            // A new instance of the library may connect first, and that must not be the request that is held back.
+            useUntilBlocked(ctx.newLockName(), 1);
+        }
         BooleanSupplier ended = plan.operation().start(this);
         BooleanSupplier held = () -> client.route().requestsSeen() > plan.index();
         ctx.timing()
@@ -345,13 +364,15 @@ final class InterleavingTrial {
             ctx.log(client + " did not get " + name + " again while " + plan + " was held back");
             client.route().mend();
         } else {
-            sameCallerWasGranted = true;
             step("its caller gave up, the same caller was granted " + second.get());
             ctx.conditions().requestDelayed(name, true);
             step(DELIVERED);
             deliver();
             ctx.sleep(SETTLE);
             LeaseProbe.assertExcludes(ctx, modes, second.get(), witness, "the late request has freed the lock");
+            // A short lease that has ended before the probe shows nothing.
+            sameCallerWasProbed =
+                    plan.rival() == Rival.SAME_CALLER || second.get().isHeld();
             ctx.sleep(shortenedLeaseLimit());
             LeaseProbe.assertExcludes(ctx, modes, second.get(), witness, "the late request has shortened the lease");
         }
@@ -360,10 +381,11 @@ final class InterleavingTrial {
 
     /** Acquires and releases a lock up to the given number of times, until a call gets no response. */
     private void useUntilBlocked(String lock, int times) throws InterruptedException {
+        LockRequest request =
+                plan.rival() == Rival.SAME_CALLER_AND_LEASE ? Clients.equalLease(ctx, lock) : ctx.request(lock);
         try {
             for (int i = 0; i < times; i++) {
-                Optional<ReleaseOutcome> outcome =
-                        client.tryAcquire(ctx.request(lock)).map(client::release);
+                Optional<ReleaseOutcome> outcome = client.tryAcquire(request).map(client::release);
                 if (outcome.equals(Optional.of(ReleaseOutcome.UNKNOWN))) {
                     return;
                 }

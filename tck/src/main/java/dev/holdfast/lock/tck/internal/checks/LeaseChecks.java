@@ -279,7 +279,7 @@ public interface LeaseChecks {
         TestClient rival = ctx.newClient();
         TestClient witness = ctx.newClient();
         Scenarios scenarios = new Scenarios(ctx);
-        for (StaleHolder.Next next : StaleHolder.Next.values()) {
+        for (StaleHolder.Next next : StaleHolder.Next.of(ctx)) {
             StaleHolder releasing = new StaleHolder(ctx, rival);
             scenarios.start("a stale release", () -> releasing.release(next, witness));
             // Holdfast's client and a watchdog never renew a lease that they know to have ended.

@@ -17,6 +17,7 @@ import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -29,7 +30,13 @@ final class StaleHolder {
     enum Next {
         RIVAL,
         /** The rival has come and gone, and another caller of the stale holder's own client has the lock. */
-        OWN_CLIENT
+        OWN_CLIENT,
+        /** Like {@link #OWN_CLIENT}, with equal leases; see {@link Clients#ownerMayDependOnLease}. */
+        OWN_CLIENT_AND_LEASE;
+
+        static List<Next> of(CheckContext ctx) {
+            return Clients.ownerMayDependOnLease(ctx) ? List.of(values()) : List.of(RIVAL, OWN_CLIENT);
+        }
     }
 
     private final CheckContext ctx;
@@ -47,7 +54,7 @@ final class StaleHolder {
 
     /** Checks that a release after the end of the lease spares the next holder. */
     void release(Next next, TestClient witness) throws InterruptedException {
-        Lease stale = acquire();
+        Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
             ctx.conditions().set(name, Condition.STALE_UNLOCK);
@@ -59,7 +66,7 @@ final class StaleHolder {
 
     /** Checks that a renewal after the end of the lease neither takes the lock back nor changes the next lease. */
     void renew(Next next, TestClient witness) throws InterruptedException {
-        Lease stale = acquire();
+        Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
             ctx.conditions().set(name, Condition.STALE_RENEWAL);
@@ -73,7 +80,7 @@ final class StaleHolder {
 
     /** Checks that closing the client, without a release, spares the next holder. */
     void close(TestClient witness) throws InterruptedException {
-        acquire();
+        acquire(Next.RIVAL);
         Lease held = replace(Next.RIVAL).orElseThrow();
         ctx.conditions().set(name, Condition.STALE_UNLOCK);
         client.close();
@@ -127,17 +134,23 @@ final class StaleHolder {
         return process.finishAcquire(name, TWIN_WAIT);
     }
 
-    private Lease acquire() throws InterruptedException {
+    private Lease acquire(Next next) throws InterruptedException {
         // A library may drop its lock object when a renewal fails, and would then send no stale request.
         LockRequest request = ctx.isAdapter() ? LockRequest.of(name).fixedLease(ctx.lease()) : ctx.request(name);
-        return client.assertAcquiresWithin(LocalWaiters.WAIT, request, "the lock is unused");
+        return client.assertAcquiresWithin(
+                LocalWaiters.WAIT,
+                next == Next.OWN_CLIENT_AND_LEASE ? Clients.equalLease(ctx, name) : request,
+                "the lock is unused");
     }
 
     /** Lets the lease expire, and returns that of the next holder. A client may refuse its own second caller. */
     private Optional<Lease> replace(Next next) throws InterruptedException {
         client.partition();
+        Duration expiry = next == Next.OWN_CLIENT_AND_LEASE
+                ? Clients.equalLease(ctx, name).lease()
+                : ctx.serverExpiry();
         Lease second = rival.assertAcquiresWithin(
-                ctx.serverExpiry().multipliedBy(2).plus(ctx.handoffLimit()),
+                expiry.multipliedBy(2).plus(ctx.handoffLimit()),
                 ctx.requestWithDefaultLease(name),
                 client + " was partitioned for longer than its lease");
         if (next != Next.RIVAL) {
@@ -149,6 +162,8 @@ final class StaleHolder {
                 case RIVAL -> Optional.of(second);
                 case OWN_CLIENT ->
                     client.tryAcquire(ctx.requestWithDefaultLease(name).waitUpTo(ctx.handoffLimit()));
+                case OWN_CLIENT_AND_LEASE ->
+                    client.tryAcquire(Clients.equalLease(ctx, name).waitUpTo(ctx.handoffLimit()));
             };
         } catch (LockUnavailableException e) {
             return Optional.empty();

@@ -7,18 +7,19 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
-import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 
-/** The {@code RedisLockRegistry} of Spring Integration 5, which has one lease length per registry and no renewal. */
-final class SpringIntegration5Adapter implements LockAdapter {
-    private final LettuceConnectionFactory redis;
+/** The {@code RedisLockRegistry} of Spring Integration 5 and 6.2, which has one lease length per registry and no renewal. */
+final class OldSpringIntegrationAdapter implements LockAdapter {
+    private final RedisConnectionFactory redis;
     private final Map<Duration, RedisLockRegistry> registries = new ConcurrentHashMap<>();
     private final Map<String, Lock> locks = new ConcurrentHashMap<>();
 
-    SpringIntegration5Adapter(InetSocketAddress server) {
-        redis = SpringRedis.connect(server);
+    OldSpringIntegrationAdapter(InetSocketAddress server, String driver) {
+        redis = driver.equals("jedis") ? SpringRedis.connectWithJedis(server) : SpringRedis.connect(server);
     }
 
     private RedisLockRegistry registry(Duration lease) {
@@ -39,8 +40,8 @@ final class SpringIntegration5Adapter implements LockAdapter {
     }
 
     @Override
-    public void close() {
+    public void close() throws Exception {
         registries.values().forEach(RedisLockRegistry::destroy);
-        redis.destroy();
+        ((DisposableBean) redis).destroy();
     }
 }
