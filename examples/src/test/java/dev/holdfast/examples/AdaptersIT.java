@@ -1,6 +1,5 @@
 package dev.holdfast.examples;
 
-import org.junit.jupiter.params.provider.CsvSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
@@ -15,15 +14,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import redis.clients.jedis.AbstractPipeline;
 import redis.clients.jedis.RedisClient;
@@ -36,6 +38,15 @@ import redis.clients.jedis.params.SetParams;
 class AdaptersIT {
     private static final Node REDIS =
             Node.of("redis", "redis:8.0", 6379, Ready.answering("PING\r\n", "+PONG"), container -> {});
+
+    private static final String ONLY = "holdfast.tck.only";
+    private static final String TIMEOUT = "holdfast.tck.timeout";
+
+    @AfterEach
+    void clearProperties() {
+        System.clearProperty(ONLY);
+        System.clearProperty(TIMEOUT);
+    }
 
     @BeforeAll
     static void start() {
@@ -152,45 +163,54 @@ class AdaptersIT {
     }
 
     @Tag("full")
-@ParameterizedTest
-@CsvSource({"G8_timedOutRequestRacesWithTheSameCaller, the late request has freed the lock", "L9, has released its lost lease"})
-void ownerPerLeaseLengthFailsAndOwnerPerAcquisitionPasses(String check, String cause) throws Exception {
-System.setProperty("holdfast.tck.only", check);
-try {
-assertThatThrownBy(() -> verify("owner-per-length", server -> new InstancePerLease(server, false))).hasMessageContainingAll("Mutual exclusion:    FAILED", "evidence: two holders", cause);
-assertThat(verify("instance-per-length", server -> new InstancePerLease(server, true))).contains("1 check passed");
-} finally {
-System.clearProperty("holdfast.tck.only");
-}
-}
+    @ParameterizedTest
+    @CsvSource({
+        "G8_timedOutRequestRacesWithTheSameCaller, the late request has freed the lock",
+        "L9, has released its lost lease"
+    })
+    void ownerPerLeaseLengthFailsAndOwnerPerAcquisitionPasses(String check, String cause) throws Exception {
+        System.setProperty(ONLY, check);
+        assertThatThrownBy(() -> verify("owner-per-length", server -> new InstancePerLease(server, false)))
+                .hasMessageContainingAll("Mutual exclusion:    FAILED", "evidence: two holders", cause);
+        assertThat(verify("instance-per-length", server -> new InstancePerLease(server, true)))
+                .contains("1 check passed");
+    }
 
-/** Adapts a library whose instances each have one lease length, an ID and their own connections. */
-private static final class InstancePerLease implements LockAdapter {
-private record Owner(SetNxAdapter instance, String id) {}
+    /** Adapts a library whose instances each have one lease length, an ID and their own connections. */
+    private static final class InstancePerLease implements LockAdapter {
+        private record Owner(SetNxAdapter instance, String id) {}
 
-private final Map<Duration, Owner> instances = new ConcurrentHashMap<>();
-private final Map<String, Owner> owners = new ConcurrentHashMap<>();
-private final InetSocketAddress server;
-private final boolean uniqueOwners;
+        private final Map<Duration, Owner> instances = new ConcurrentHashMap<>();
+        private final Map<String, Owner> owners = new ConcurrentHashMap<>();
+        private final InetSocketAddress server;
+        private final boolean uniqueOwners;
 
-InstancePerLease(InetSocketAddress server, boolean uniqueOwners) { this.server = server; this.uniqueOwners = uniqueOwners; }
+        InstancePerLease(InetSocketAddress server, boolean uniqueOwners) {
+            this.server = server;
+            this.uniqueOwners = uniqueOwners;
+        }
 
-@Override public boolean tryLock(String name, String owner, Duration lease) {
-Owner shared = instances.computeIfAbsent(lease, length -> new Owner(new SetNxAdapter(server), owner));
-Owner actual = uniqueOwners ? new Owner(shared.instance(), owner) : shared;
-owners.put(owner, actual);
-return actual.instance().tryLock(name, actual.id(), lease);
-}
+        @Override
+        public boolean tryLock(String name, String owner, Duration lease) {
+            Owner shared = instances.computeIfAbsent(lease, length -> new Owner(new SetNxAdapter(server), owner));
+            Owner actual = uniqueOwners ? new Owner(shared.instance(), owner) : shared;
+            owners.put(owner, actual);
+            return actual.instance().tryLock(name, actual.id(), lease);
+        }
 
-@Override public void unlock(String name, String owner) {
-Owner actual = owners.remove(owner);
-actual.instance().unlock(name, actual.id());
-}
+        @Override
+        public void unlock(String name, String owner) {
+            Owner actual = owners.remove(owner);
+            actual.instance().unlock(name, actual.id());
+        }
 
-@Override public void close() { instances.values().forEach(owner -> owner.instance().close()); }
-}
+        @Override
+        public void close() {
+            instances.values().forEach(owner -> owner.instance().close());
+        }
+    }
 
-/** An adapter for the second release only ever got leases from a second to a minute. */
+    /** An adapter for the second release only ever got leases from a second to a minute. */
     @Tag("full")
     @Test
     void lockThatRejectsUnusualLeasesPasses() throws Exception {
@@ -227,6 +247,46 @@ actual.instance().unlock(name, actual.id());
         assertThatThrownBy(() -> verify("direct", proxy -> new SetNxAdapter(REDIS.address())))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("does not use the address");
+    }
+
+    @Test
+    void adapterThatFailsOverPastTheProxyGetsNoVerdictOnNetworkFaults() throws Exception {
+        System.setProperty(ONLY, "G1_underConnectionReset");
+        assertThat(verify("discovering", proxy -> new SetNxAdapter(proxy) {
+                    @Override
+                    public boolean tryLock(String name, String owner, Duration lease) {
+                        try {
+                            return super.tryLock(name, owner, lease);
+                        } catch (JedisException e) {
+                            try (SetNxAdapter direct = new SetNxAdapter(REDIS.address())) {
+                                return direct.tryLock(name, owner, lease);
+                            }
+                        }
+                    }
+                }))
+                .containsOnlyOnce("No network fault was judged")
+                .contains("0 checks passed");
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @CsvSource({"1, the first use of the adapter timed out", "3, the check timed out"})
+    void blockedAdapterEndsAtTheLimitWithItsStack(int blockedClient, String message) {
+        System.setProperty(ONLY, "E3");
+        System.setProperty(TIMEOUT, "5");
+        AtomicLong clients = new AtomicLong();
+        Semaphore testEnded = new Semaphore(0);
+        try {
+            assertThatThrownBy(() -> verify("blocked", proxy -> {
+                        if (clients.incrementAndGet() == blockedClient) {
+                            testEnded.acquireUninterruptibly();
+                        }
+                        return new SetNxAdapter(proxy);
+                    }))
+                    .hasMessageContainingAll(message, "Semaphore.acquireUninterruptibly");
+        } finally {
+            testEnded.release();
+        }
     }
 
     @Test

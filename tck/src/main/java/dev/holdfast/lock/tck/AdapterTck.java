@@ -115,7 +115,7 @@ public final class AdapterTck {
     public String verify() throws InterruptedException {
         Path directory = Path.of(System.getProperty(Report.DIRECTORY_PROPERTY, "target/holdfast-tck"));
         TckRun run = AdapterRun.run(
-                name, AdapterHarness.open(lock, node), Clock.real().delegate(), directory, MissingHook::reason);
+                name, () -> AdapterHarness.open(lock, node), Clock.real().delegate(), directory, MissingHook::reason);
         Report report = run.report();
         String verdict = ConsoleSummary.of(report) + "\nReport: "
                 + run.directory().resolve(name + ".html").toAbsolutePath();

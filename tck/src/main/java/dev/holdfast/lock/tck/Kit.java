@@ -18,6 +18,7 @@ import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.internal.runner.ConsoleProgress;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis;
 import dev.holdfast.lock.tck.internal.runner.RepeatCommand;
+import dev.holdfast.lock.tck.internal.runner.TimeLimit;
 import dev.holdfast.lock.tck.internal.runner.UriHarness;
 import java.io.PrintStream;
 import java.net.URI;
@@ -134,12 +135,7 @@ public final class Kit {
     /** Opens a client first, so that configuration errors are reported before any check runs. */
     private UriHarness harness(String uri) throws InterruptedException {
         LockOptions options = LockOptions.parse(uri);
-        UriHarness.Timing timing;
-        try (LockClient client = LockProviders.open(options)) {
-            out.println("Running the TCK against " + options + ", which offers "
-                    + client.guarantees().safety());
-            timing = timing(client);
-        }
+        UriHarness.Timing timing = timing(options);
         LockProvider provider = LockProviders.all().stream()
                 .filter(p -> p.scheme().equals(options.scheme()))
                 .findFirst()
@@ -156,9 +152,28 @@ public final class Kit {
         return harness;
     }
 
-    private UriHarness.Timing timing(LockClient client) throws InterruptedException {
+    private UriHarness.Timing timing(LockOptions options) throws InterruptedException {
         Duration lease = millis("lease").orElse(Duration.ofSeconds(1));
         List<String> lasting = arguments.getOrDefault("lasting", List.of());
+        try {
+            return new TimeLimit("the first use of a client", TimeLimit.CLIENTS).call(() -> {
+                try (LockClient client = LockProviders.open(options)) {
+                    out.println("Running the TCK against " + options + ", which offers "
+                            + client.guarantees().safety());
+                    return timing(client, lease, lasting);
+                }
+            });
+        } catch (InterruptedException | RuntimeException e) {
+            throw e;
+        } catch (Exception blocked) {
+            // The run still starts, so that there is a report.
+            out.println("holdfast: " + blocked.getMessage());
+            return new UriHarness.Timing(lease, millis("kept").orElse(lease), Duration.ZERO, lasting);
+        }
+    }
+
+    private UriHarness.Timing timing(LockClient client, Duration lease, List<String> lasting)
+            throws InterruptedException {
         UriHarness.Timing timing;
         try (Lease given =
                 client.acquire(LockRequest.of("tck-" + System.nanoTime()).lease(lease))) {

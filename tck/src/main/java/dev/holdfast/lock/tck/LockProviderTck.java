@@ -99,11 +99,12 @@ public abstract class LockProviderTck {
      */
     protected abstract Harness harness() throws Exception;
 
-    /** Prints the verdict, unless a check that should have run is missing. */
+    /** Prints the verdict, unless a check that should have run was hidden or filtered out. */
     void publishReport(TckRun run) {
-        if (run.selected().stream()
-                .map(run.report()::result)
-                .allMatch(result -> result != null && result.outcome() != CheckResult.Outcome.MISSING)) {
+        if (run.stopReason().isPresent()
+                || run.selected().stream()
+                        .map(run.report()::result)
+                        .allMatch(result -> result != null && result.outcome() != CheckResult.Outcome.MISSING)) {
             String name = getClass().getName();
             System.out.println("TCK verdict for " + name + "\n" + ConsoleSummary.of(run.report()) + "\nReport: "
                     + run.directory().resolve(name + ".html").toAbsolutePath());

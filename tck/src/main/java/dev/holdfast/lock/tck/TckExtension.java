@@ -89,7 +89,11 @@ final class TckExtension
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
         Check check = check(context);
         return Optional.ofNullable(check)
-                .flatMap(c -> run(context).suite().omission(c).or(() -> deselection(run(context), c)))
+                .flatMap(c -> run(context)
+                        .suite()
+                        .omission(c)
+                        .or(() -> deselection(run(context), c))
+                        .or(run(context)::stopReason))
                 .map(ConditionEvaluationResult::disabled)
                 .orElse(ConditionEvaluationResult.enabled(null));
     }

@@ -4,6 +4,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectNeste
 
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
@@ -29,6 +30,11 @@ final class CheckRunner {
     private static final String PREFIX = "required_";
 
     private CheckRunner() {}
+
+    /** Returns whether a check stated its failure, as opposed to having crashed. */
+    static boolean isFinding(String message) {
+        return message.contains(VIOLATION) || message.contains(INCONCLUSIVE) || message.contains(CheckResult.TIMED_OUT);
+    }
 
     static List<String> allChecks() {
         return Catalog.checks().stream()

@@ -251,8 +251,7 @@ class KillMatrixIT {
         }
         if (isSelected(check)) {
             String actual = failures.getOrDefault(check, "");
-            boolean detected = (actual.contains(CheckRunner.VIOLATION) || actual.contains(CheckRunner.INCONCLUSIVE))
-                    && actual.contains(defect.message());
+            boolean detected = CheckRunner.isFinding(actual) && actual.contains(defect.message());
             table.add("%-64s %8s by %s%s%s"
                     .formatted(
                             name,
@@ -274,7 +273,7 @@ class KillMatrixIT {
             unexpected.forEach(failed -> details.add(name + ": " + failed + "\n      " + failures.get(failed)));
         }
         failures.forEach((failed, message) -> {
-            if (message.contains(CheckRunner.VIOLATION) || message.contains(CheckRunner.INCONCLUSIVE)) {
+            if (CheckRunner.isFinding(message)) {
                 detectingChecks.add(failed);
             }
         });

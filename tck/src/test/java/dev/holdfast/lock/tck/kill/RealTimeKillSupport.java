@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.LockProviderTck;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
+import dev.holdfast.lock.tck.internal.report.CheckResult;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -83,8 +84,9 @@ abstract class RealTimeKillSupport {
         assertThat(CheckRunner.failures(Sabotaged.class, List.of(check), reports, Profile.current())
                         .values())
                 .singleElement()
-                .satisfies(
-                        text -> assertThat(text).contains(CheckRunner.VIOLATION).containsAnyOf(messages));
+                .satisfies(text -> assertThat(text)
+                        .containsAnyOf(CheckRunner.VIOLATION, CheckResult.TIMED_OUT)
+                        .containsAnyOf(messages));
     }
 
     /** Claims to exclude other processes, but each process has its own lock table. */

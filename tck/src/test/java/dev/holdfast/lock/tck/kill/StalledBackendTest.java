@@ -35,6 +35,12 @@ class StalledBackendTest {
         for (int oneIn : new int[] {4, 25}) {
             Report report = DirectRun.of(new Stalling(oneIn).harness(true, true), Catalog.safety(), ".*", reports);
             assertThat(report.failures()).as("failures that the stalls cause").isNotEmpty();
+            assertThat(ConsoleSummary.of(report))
+                    .containsOnlyOnce("] Timed out: ")
+                    .containsOnlyOnce("Harness.lease()");
+            assertThat(report.failures())
+                    .extracting(failure -> failure.result().detail())
+                    .noneMatch(detail -> detail.startsWith("E1 is broken"));
             assertThat(report.headlines())
                     .as(ConsoleSummary.of(report))
                     .noneMatch(line -> line.status() == Headline.Status.FAILED);

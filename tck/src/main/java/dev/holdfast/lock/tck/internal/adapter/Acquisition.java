@@ -16,6 +16,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -31,8 +32,9 @@ import java.util.function.Consumer;
  * because the library could not renew the lock otherwise.
  */
 final class Acquisition implements LeaseSource {
-    /** Runs the short, non-blocking steps that detect a loss and start a renewal. */
-    private static final Executor TICK = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, Runnable::run);
+    /** Detects a loss and starts a renewal. An {@code isHeld} that blocks must not stop the JDK's shared timer. */
+    private static final Executor TICK = CompletableFuture.delayedExecutor(
+            10, TimeUnit.MILLISECONDS, Executors.newCachedThreadPool(Callers::newThread));
 
     /** Gives the library time to send an unlock after the lease, whose outcome no caller waits for. */
     private static final Duration STALE_UNLOCK_LIMIT = Duration.ofSeconds(5);

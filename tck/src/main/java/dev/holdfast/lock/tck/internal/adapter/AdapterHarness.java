@@ -93,8 +93,9 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
 
     /** Also loads the lock's scripts into the server, so that later faults hit the usual requests. */
     private void probe() throws Exception {
+        // The caller limits the probe, and shows the stack of a call that blocks.
         try (Route route = route();
-                AdapterDriver driver = open(route, AdapterDriver.CALL_LIMIT, true)) {
+                AdapterDriver driver = open(route, Duration.ofDays(1), true)) {
             route.holdRequestsAfter(Integer.MAX_VALUE, false);
             Lease lease = driver.tryAcquire(LockRequest.of(AdapterDriver.newLockName()))
                     .orElseThrow(() -> new IllegalStateException("tryLock returned false for a free lock"));

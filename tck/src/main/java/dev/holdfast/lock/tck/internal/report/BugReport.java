@@ -82,7 +82,8 @@ public record BugReport(
 
     /** Returns the heading. The title alone states the required behaviour, and would read like a pass. */
     String title() {
-        return "Failed: " + failure.check().title();
+        return (failure.result().isTimeout() ? "Timed out: " : "Failed: ")
+                + failure.check().title();
     }
 
     /** Returns the check's own account of the failure; empty if only its history shows a violation. */

@@ -27,6 +27,9 @@ public record CheckResult(
         Set<Property> violated,
         boolean inconclusive,
         CheckHistory history) {
+    /** Follows the first rule in the detail of a check that failed only because an operation was late. */
+    public static final String TIMED_OUT = " was being checked when an operation timed out: ";
+
     /** Creates a result without violated properties. */
     public CheckResult(Outcome outcome, @Nullable SkipReason reason, String detail, long millis) {
         this(outcome, reason, detail, millis, Set.of());
@@ -41,6 +44,10 @@ public record CheckResult(
     /** Returns the safety violations in the history, strongest first. */
     public List<Evidence> evidence() {
         return history.violations();
+    }
+
+    boolean isTimeout() {
+        return detail.contains(TIMED_OUT);
     }
 
     boolean isPassed() {

@@ -22,6 +22,7 @@ public final class ConsoleSummary {
             out.append("%-20s %s (%s)\n".formatted(line.subject() + ":", line.statusText(), line.detail()));
         }
         conditions(out, report.byCondition());
+        report.notes().forEach(note -> out.append('\n').append(note).append('\n'));
         if (!report.assumptions().isEmpty()) {
             out.append("\nAssumed, not tested:\n");
             report.assumptions()
@@ -50,13 +51,19 @@ public final class ConsoleSummary {
     }
 
     private static void failures(StringBuilder out, Report report) {
-        // Checks that failed with the same message, as after a configuration error, share one entry.
+        // Checks that failed with the same message, as after a configuration error, share one entry. So do timeouts.
         Map<String, List<Failure>> byMessage = report.failures().stream()
-                .collect(Collectors.groupingBy(f -> f.result().detail(), LinkedHashMap::new, Collectors.toList()));
+                .collect(Collectors.groupingBy(
+                        f -> f.result().isTimeout()
+                                ? CheckResult.TIMED_OUT
+                                : f.result().detail(),
+                        LinkedHashMap::new,
+                        Collectors.toList()));
         int printed = 0;
         for (List<Failure> same : byMessage.values()) {
             BugReport bug = report.bugReport(same.get(0));
-            String more = same.size() > 1 ? " (and " + (same.size() - 1) + " more checks with this message)" : "";
+            String likeness = same.get(0).result().isTimeout() ? "that timed out" : "with this message";
+            String more = same.size() > 1 ? " (and " + (same.size() - 1) + " more checks " + likeness + ")" : "";
             out.append(printed <= DETAILED_FAILURES ? "\n" : "");
             String text = bug.toString();
             int heading = text.indexOf('\n');

@@ -29,7 +29,11 @@ final class FailureSection {
         bug.evidence().ifPresent(this::leases);
         out.append("<dl class=\"facts\">\n");
         if (!bug.observation().isEmpty()) {
-            add("<dt>Observed</dt><dd>%s</dd>\n", bug.observation());
+            add(
+                    bug.observation().contains("\n")
+                            ? "<dt>Observed</dt><dd><pre>%s</pre></dd>\n"
+                            : "<dt>Observed</dt><dd>%s</dd>\n",
+                    bug.observation());
         }
         add("<dt>Condition</dt><dd>%s</dd>\n", bug.condition().label());
         if (!bug.heldRequests().isEmpty()) {

@@ -40,6 +40,7 @@ public final class Report {
     private final Map<Check, List<Event>> events = new HashMap<>();
     private final Map<Check, ConditionLog> conditions = new HashMap<>();
     private final Map<Check, BugReport> bugReports = new HashMap<>();
+    private final List<String> notes = new ArrayList<>();
     private Map<String, String> versions = Map.of();
     private List<String> assumptions = List.of();
     private boolean orderedTokens;
@@ -87,6 +88,28 @@ public final class Report {
 
     List<String> assumptions() {
         return assumptions;
+    }
+
+    /** Records a problem of the whole run. */
+    public synchronized void addNote(String note) {
+        notes.add(note);
+    }
+
+    /** Returns the problems of the whole run, each with its remedy. */
+    synchronized List<String> notes() {
+        List<String> all = new ArrayList<>(notes);
+        long timeouts = results.values().stream().filter(CheckResult::isTimeout).count();
+        if (timeouts > 0) {
+            all.add(
+                    "%d %s timed out, which shows no safety violation. If the machine is busy, %s. Otherwise the lock is slow or blocks."
+                            .formatted(
+                                    timeouts,
+                                    timeouts == 1 ? "check" : "checks",
+                                    isAdapter()
+                                            ? "repeat the run on an idle one"
+                                            : "lengthen Harness.lease() and Harness.operationTimeout(), or --lease of holdfast tck"));
+        }
+        return all;
     }
 
     /** Records the versions of the TCK, the lock, Java and the servers, by their names in the JSON report. */
@@ -234,6 +257,7 @@ public final class Report {
         Map<String, Object> all = new LinkedHashMap<>(header);
         all.put("versions", versions);
         all.put("assumptions", assumptions);
+        all.put("notes", notes());
         Map<String, Object> verdict = new LinkedHashMap<>();
         headlines()
                 .forEach(line ->

@@ -51,6 +51,7 @@ public final class ReportPage {
                 report.header("clock"));
         add("<p class=\"about\">%s</p></header>", BugReport.describe(report.versions()));
         out.append("<main>\n");
+        report.notes().forEach(note -> add("<pre>%s</pre>\n", note));
         failures();
         conditions();
         untested();

@@ -27,15 +27,15 @@ public final class AdapterRun {
 
     private AdapterRun() {}
 
-    /** Runs the checks, closes the harness, and writes the report. */
+    /** Opens the harness, runs the checks, and writes the report. */
     public static TckRun run(
             String name,
-            AdapterHarness harness,
+            Callable<AdapterHarness> opener,
             TestClock clock,
             Path directory,
             Function<MissingHook, SkipReason> skipReason)
             throws InterruptedException {
-        try (harness) {
+        try (AdapterHarness harness = new TimeLimit("the first use of the adapter", TimeLimit.CLIENTS).call(opener)) {
             TckRun run = new TckRun(name, Catalog.adapter(harness.kind()), false, directory, skipReason);
             Optional.ofNullable(System.getProperty(RepeatCommand.ONLY_PROPERTY)).ifPresent(run::select);
             run.open(harness, clock);
@@ -56,6 +56,13 @@ public final class AdapterRun {
             return run;
         } catch (IOException e) {
             throw new UncheckedIOException("cannot write to the report directory " + directory, e);
+        } catch (InterruptedException | RuntimeException e) {
+            throw e;
+        } catch (Exception e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException(e.getMessage());
+            }
+            throw new IllegalStateException("the adapter cannot be tested: " + e.getMessage(), e);
         }
     }
 

@@ -5,6 +5,7 @@ import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
+import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Rules;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +26,10 @@ import org.jspecify.annotations.Nullable;
 public final class FailureAnalysis {
     /** Ends the search in a chain of causes that has a cycle. */
     private static final int MAX_CAUSES = 20;
+
+    /** A driver's exceptions have no common type for a timeout. */
+    private static final Pattern TIMEOUT = Pattern.compile(
+            "(?i)time(d |d|-)?out(?!=)|deadline|had expired|no (response|answer)|\\bwithin\\b|\\bin time\\b");
 
     private FailureAnalysis() {}
 
@@ -39,15 +45,29 @@ public final class FailureAnalysis {
         boolean inconclusive = failure != null && violated.isEmpty() && isInconclusive(failure);
 
         StringBuilder text = new StringBuilder();
-        String finding = inconclusive ? " could not be checked: " : " is broken: ";
-        boolean stated = failure == null || failure instanceof AssertionError;
-        for (String rule : failure == null ? List.of(rule(evidence.get(0))) : check.rules()) {
+        boolean timedOut = failure != null && violated.equals(Set.of(Property.PROGRESS)) && isTimeout(failure);
+        // An error from the servers breaks no safety rule.
+        boolean unavailable = failure != null
+                && evidence.isEmpty()
+                && check.category() == Category.SAFETY
+                && cause(failure, LockUnavailableException.class).isPresent();
+        String finding = timedOut
+                ? CheckResult.TIMED_OUT
+                : inconclusive || unavailable ? " could not be checked: " : " is broken: ";
+        boolean stated = failure == null
+                || timedOut
+                || failure instanceof AssertionError
+                || failure instanceof TimeLimit.Exceeded;
+        for (String rule : failure == null || (failure instanceof TimeLimit.Exceeded && !evidence.isEmpty())
+                ? List.of(rule(evidence.get(0)))
+                : check.rules()) {
             String separator = text.isEmpty() && stated ? finding : ": ";
             text.append(rule).append(separator).append(Rules.text(rule)).append('\n');
         }
         if (failure != null) {
             text.append("  observed: ")
                     .append(stated ? failure.getMessage() : "an exception that the rules do not allow: " + failure)
+                    .append(timedOut ? ending.stacks() : "")
                     .append('\n');
         }
         Set<Property> shown = EnumSet.noneOf(Property.class);
@@ -66,10 +86,11 @@ public final class FailureAnalysis {
      *
      * @param failure the exception that ended the check, if any
      * @param unexplainedExpiry whether a renewed lease expired without a fault, as after a stall
+     * @param stacks the stacks of the check's other threads at its failure
      */
-    record Ending(@Nullable Throwable failure, CheckHistory history, boolean unexplainedExpiry) {
+    record Ending(@Nullable Throwable failure, CheckHistory history, boolean unexplainedExpiry, String stacks) {
         Ending with(@Nullable Throwable otherFailure) {
-            return new Ending(otherFailure, history, unexplainedExpiry);
+            return new Ending(otherFailure, history, unexplainedExpiry, stacks);
         }
     }
 
@@ -89,7 +110,17 @@ public final class FailureAnalysis {
                         || unexplainedExpiry);
     }
 
-    /** Other exceptions than the client's come from the harness, a child process or JUnit's timeout. */
+    /** Returns whether a liveness failure is a late operation, or a lease whose renewal was late. */
+    private static boolean isTimeout(Throwable failure) {
+        Optional<LockException> thrown = cause(failure, LockException.class)
+                .filter(e -> e instanceof LockUnavailableException || e instanceof LockTimeoutException);
+        return thrown.map(e -> causes(e)
+                        .anyMatch(each -> TIMEOUT.matcher(each.toString()).find()))
+                .or(() -> cause(failure, Violation.class).map(Violation::isTimeout))
+                .orElse(true);
+    }
+
+    /** Other exceptions than the client's come from the harness, a child process or a time limit. */
     private static boolean isInconclusive(Throwable failure) {
         return cause(failure, Violation.class).isPresent()
                 || !(failure instanceof AssertionError || failure instanceof LockException);
@@ -113,10 +144,10 @@ public final class FailureAnalysis {
 
     /** Returns the failure or its first cause that has the given type. */
     static <T extends Throwable> Optional<T> cause(Throwable failure, Class<T> type) {
-        return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
-                .limit(MAX_CAUSES)
-                .filter(type::isInstance)
-                .map(type::cast)
-                .findFirst();
+        return causes(failure).filter(type::isInstance).map(type::cast).findFirst();
+    }
+
+    private static Stream<Throwable> causes(Throwable failure) {
+        return Stream.iterate(failure, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES);
     }
 }

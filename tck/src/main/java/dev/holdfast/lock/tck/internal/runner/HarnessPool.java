@@ -86,7 +86,10 @@ public final class HarnessPool {
         Exception failure = null;
         for (Harness harness : opened) {
             try {
-                harness.close();
+                new TimeLimit("closing the harness", TimeLimit.SERVERS).call(() -> {
+                    harness.close();
+                    return harness;
+                });
             } catch (Exception e) {
                 failure = e;
             }

@@ -1,5 +1,7 @@
 package dev.holdfast.lock.tck.internal.runner;
 
+import static dev.holdfast.lock.tck.internal.runner.CheckExecution.isSkip;
+
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockRefusedException;
@@ -12,16 +14,15 @@ import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.RouteBypass;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
-import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.report.BugReport;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Failure;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -32,6 +33,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +43,9 @@ import org.opentest4j.TestAbortedException;
 
 /** One run of a TCK subclass. It executes checks, records their results, and fails if any check did not run. */
 public final class TckRun {
+    /** Each blocked check costs its whole limit, so a lock that always blocks would make the run last for hours. */
+    private static final int MAX_BLOCKED_CHECKS = 3;
+
     private final String testClass;
     private final Suite suite;
     private final boolean strict;
@@ -55,6 +61,9 @@ public final class TckRun {
     private List<Check> selected;
     private boolean partial;
     private boolean onlyReaders;
+    private boolean routesBypassed;
+    private final AtomicInteger blockedChecks = new AtomicInteger();
+    private final AtomicBoolean stopped = new AtomicBoolean();
     private @Nullable LibraryLog log;
     private @Nullable HarnessPool harnesses;
     private CheckContext.@Nullable Settings settings;
@@ -134,7 +143,18 @@ public final class TckRun {
             // On virtual time each harness would need its own clock, and more harnesses would not save time.
             harnesses.growToConfiguredSize();
         }
-        settings = clock.run(() -> {
+        try {
+            settings = new TimeLimit("opening and closing the first client", TimeLimit.CLIENTS)
+                    .call(() -> describeProvider(harness, clock));
+        } catch (TimeLimit.Exceeded e) {
+            stop(String.valueOf(e.getMessage()));
+            throw e;
+        }
+        probeRoutes(harness);
+    }
+
+    private CheckContext.Settings describeProvider(Harness harness, TestClock clock) throws Exception {
+        return clock.run(() -> {
             try (Route route = harness.route();
                     LockClient client =
                             clock.open(route.provider(), route.options().build())) {
@@ -153,7 +173,7 @@ public final class TckRun {
     }
 
     /** Opens the run of an adapter, whose caller closes the harness. */
-    void open(AdapterHarness harness, TestClock clock) throws IOException {
+    void open(AdapterHarness harness, TestClock clock) throws Exception {
         LockGuarantees claims = harness.guarantees();
         log = LibraryLog.divertTo(directory().resolve(testClass + ".log"));
         report.setAdapter(testClass);
@@ -161,6 +181,32 @@ public final class TckRun {
         report.setGuarantees(claims, claims, List.of());
         report.setAssumptions(harness.assumptions());
         settings = new CheckContext.Settings(clock, suite, strict, claims, claims);
+        probeRoutes(harness);
+    }
+
+    /** Finds out whether network faults reach the clients. If the probe fails, the checks will show the cause. */
+    private void probeRoutes(Harness harness) throws Exception {
+        CheckContext ctx = newContext(null, harness);
+        // Servers on virtual time have no addresses to discover.
+        if (!ctx.clock().isVirtual()) {
+            AtomicBoolean bypassed = new AtomicBoolean();
+            new CheckExecution(ctx, "the probe", TimeLimit.CLIENTS).run(() -> bypassed.set(RouteBypass.probe(ctx)));
+            routesBypassed = bypassed.get();
+            if (routesBypassed) {
+                report.addNote(RouteBypass.NOTE);
+            }
+        }
+    }
+
+    private void stop(String cause) {
+        if (!stopped.getAndSet(true)) {
+            report.addNote("The run stopped early, because " + cause);
+        }
+    }
+
+    /** Returns the reason why no further check may start, if there is one. */
+    public Optional<String> stopReason() {
+        return stopped.get() ? Optional.of("the run stopped at a time limit") : Optional.empty();
     }
 
     public Suite suite() {
@@ -178,11 +224,13 @@ public final class TckRun {
     /** Creates the fixture for a check; {@code check} is null for a test that the subclass added. */
     public CheckContext newContext(@Nullable Check check, Harness harness) {
         List<Modes> modes = check == null ? List.of(Modes.EXCLUSIVE) : suite.modes(check);
-        return new CheckContext(
+        CheckContext ctx = new CheckContext(
                 harness,
                 Objects.requireNonNull(settings, "the run is not open"),
                 check == null || check.isExclusive(),
                 onlyReaders ? Modes.WITH_READERS : modes);
+        ctx.setRoutesBypassed(routesBypassed);
+        return ctx;
     }
 
     /** Records why JUnit did not start a check. */
@@ -192,9 +240,22 @@ public final class TckRun {
 
     /** Runs a check, records its result, and throws the failure or skip that JUnit should report. */
     public void execute(Check check, CheckContext ctx, Executable body) throws Exception {
+        if (stopped.get()) {
+            throw new TestAbortedException(stopReason().orElseThrow());
+        }
         long from = System.nanoTime();
-        Ending ending = ctx.clock().run(() -> runAndCleanUp(ctx, body));
+        CheckExecution execution = new CheckExecution(ctx, "the check", CheckExecution.limitOf(check, ctx));
+        Ending ending = execution.run(body);
         Throwable failure = ending.failure();
+        if (failure instanceof TimeLimit.Exceeded) {
+            if (ctx.clock().isVirtual() || (check.isExclusive() && !execution.hasRestoredServers())) {
+                stop("the check \"" + check.title()
+                        + "\" reached its time limit, and may have left the servers unusable.");
+            } else if (blockedChecks.incrementAndGet() == MAX_BLOCKED_CHECKS) {
+                stop(MAX_BLOCKED_CHECKS
+                        + " checks reached their time limits. Their failures show the blocked threads.");
+            }
+        }
         boolean unsafe = !ending.history().violations().isEmpty();
         long millis = (System.nanoTime() - from) / 1_000_000;
         ctx.cells().forEach(report::add);
@@ -274,9 +335,11 @@ public final class TckRun {
         List<String> missing = new ArrayList<>();
         for (Check check : suite.checks()) {
             if (report.result(check) == null) {
-                String reason = notStarted.getOrDefault(check, "hidden, filtered or never reached");
+                String reason =
+                        notStarted.getOrDefault(check, stopReason().orElse("hidden, filtered or never reached"));
                 report.add(check, new CheckResult(CheckResult.Outcome.MISSING, null, reason, 0));
-                if (selected.contains(check)) {
+                // A run that has stopped has already failed.
+                if (selected.contains(check) && !stopped.get()) {
                     missing.add(check.family() + "." + check.name() + " (" + reason + ")");
                 }
             }
@@ -301,48 +364,8 @@ public final class TckRun {
         CheckContext ctx =
                 new CheckContext(failed.harness(), Objects.requireNonNull(settings), false, List.of(Modes.EXCLUSIVE));
         // If the probe fails too, it gives no diagnosis, and the original failure is reported.
-        ctx.clock().run(() -> runAndCleanUp(ctx, () -> diagnosis.set(TokenCounterDiagnosis.probe(ctx))));
+        new CheckExecution(ctx, "the probe", TimeLimit.CLIENTS)
+                .run(() -> diagnosis.set(TokenCounterDiagnosis.probe(ctx)));
         return Objects.requireNonNull(diagnosis.get());
-    }
-
-    private static boolean isSkip(Throwable failure) {
-        return failure instanceof SkippedCheck || failure instanceof MissingHook;
-    }
-
-    /** Runs the body, takes its history, and always cleans up. */
-    private static Ending runAndCleanUp(CheckContext ctx, Executable body) {
-        Throwable failure = null;
-        ctx.begin();
-        try {
-            body.execute();
-        } catch (Throwable e) {
-            failure = e;
-        }
-        boolean interrupted = Thread.interrupted();
-        boolean failed = failure != null && !isSkip(failure);
-        CheckHistory history;
-        boolean unexplainedExpiry = false;
-        try {
-            unexplainedExpiry = failed && ctx.hasUnexplainedExpiry();
-            history = ctx.finalHistory(failed);
-        } catch (InterruptedException e) {
-            interrupted = true;
-            history = ctx.history().snapshot();
-        }
-        try {
-            ctx.close();
-        } catch (Exception | AssertionError e) {
-            AssertionError cleanupFailure = Violation.inconclusive("cleanup after the check failed: %s", e);
-            cleanupFailure.initCause(e);
-            if (failure == null || isSkip(failure)) {
-                failure = cleanupFailure;
-            } else {
-                failure.addSuppressed(cleanupFailure);
-            }
-        }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
-        }
-        return new Ending(failure, history, unexplainedExpiry);
     }
 }
