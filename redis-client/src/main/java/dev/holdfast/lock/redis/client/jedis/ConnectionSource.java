@@ -34,6 +34,9 @@ public interface ConnectionSource {
     /** Stops lending the connections that are open now. Does not block, and leaves an application's pool alone. */
     default void replaceConnections() {}
 
+    /** Records that the server has not restarted since this instant of the time source. Does not block. */
+    default void confirmUptimeSince(long nanos) {}
+
     /** Returns how many bytes can be in flight on a connection without a write blocking on a stalled server. */
     int window();
 

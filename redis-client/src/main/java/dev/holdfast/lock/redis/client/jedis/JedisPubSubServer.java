@@ -69,6 +69,7 @@ public final class JedisPubSubServer implements PubSubServer {
 
     private final class JedisChannels implements Channels {
         private final JedisConnection connection;
+        private final long connectedAt = time.nanoTime();
         private final PipelineQueue queue = new PipelineQueue(source.server(), source.window(), NO_TIMEOUT, time);
 
         JedisChannels(JedisConnection connection) {
@@ -79,7 +80,10 @@ public final class JedisPubSubServer implements PubSubServer {
 
         void read(BiConsumer<String, String> onMessage, Runnable onDisconnect) {
             try {
-                ResponseReader reader = new ResponseReader(queue, onMessage);
+                ResponseReader reader = new ResponseReader(queue, (channel, message) -> {
+                    source.confirmUptimeSince(connectedAt);
+                    onMessage.accept(channel, message);
+                });
                 ResponseReader.Received received;
                 do {
                     received = reader.read(connection);

@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Pools the connections that Holdfast opens itself. Jedis' own pool is unsuitable, because its borrow timeout does not
@@ -23,8 +24,14 @@ public final class OwnConnectionPool implements ConnectionSource {
      */
     private static final long VALIDATE_AFTER = Duration.ofMillis(50).toNanos();
 
+    /** The same limit if the server has not restarted. Redis can close a connection that idles for a second. */
+    private static final long ALWAYS_VALIDATE_AFTER = Duration.ofMillis(500).toNanos();
+
     /** All connections but one are closed when they have been idle for longer. */
     private static final long IDLE_TIMEOUT = Duration.ofSeconds(3).toNanos();
+
+    /** A period in which the server did not restart. */
+    private record Uptime(long from, long until) {}
 
     private final RedisEndpoint endpoint;
     private final TimeSource time;
@@ -36,6 +43,7 @@ public final class OwnConnectionPool implements ConnectionSource {
 
     private final Alarm eviction;
     private volatile Runnable changeListener = () -> {};
+    private volatile @Nullable Uptime uptime;
     private volatile boolean closed;
 
     /** Creates an empty pool that connects on demand. */
@@ -91,7 +99,7 @@ public final class OwnConnectionPool implements ConnectionSource {
     private JedisConnection reuseOrOpen(long now, long deadline) throws BackendException, InterruptedException {
         for (JedisConnection connection; (connection = idle.pollFirst()) != null; ) {
             if (connection.generation() == generation.get()) {
-                if (now - connection.lastUsed() < VALIDATE_AFTER
+                if (!needsValidation(connection.lastUsed(), now)
                         || !socket(connection).isStale()) {
                     return connection;
                 }
@@ -107,6 +115,18 @@ public final class OwnConnectionPool implements ConnectionSource {
             throw e;
         }
         return opened;
+    }
+
+    /** A notified waiter skips the validation, during which its lock would stay unused. */
+    private boolean needsValidation(long lastUsed, long now) {
+        Uptime known = uptime;
+        boolean noRestart = known != null && lastUsed - known.from() >= 0 && now - known.until() < VALIDATE_AFTER;
+        return now - lastUsed >= (noRestart ? ALWAYS_VALIDATE_AFTER : VALIDATE_AFTER);
+    }
+
+    @Override
+    public void confirmUptimeSince(long nanos) {
+        uptime = new Uptime(nanos, time.nanoTime());
     }
 
     private JedisConnection open(long deadline, boolean borrowed) throws BackendException, InterruptedException {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.redis.client.RedisEndpoint;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
@@ -18,10 +19,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.RedisClient;
 
@@ -155,6 +158,67 @@ class JedisConnectorIT {
             connector.reconnect();
             assertThat(connector.exchange("CLIENT ID", clientId, Wait.inMillis(5000)))
                     .isNotEqualTo(first);
+        } finally {
+            connector.close();
+        }
+    }
+
+    /** Runs tasks on real threads, with a clock that only the test advances, and without timers. */
+    private record ManualClock(AtomicLong millis) implements TimeSource {
+        @Override
+        public long nanoTime() {
+            return TimeUnit.MILLISECONDS.toNanos(millis.get());
+        }
+
+        @Override
+        public Timer schedule(Runnable task, long atNanos) {
+            return () -> {};
+        }
+
+        @Override
+        public void execute(Runnable task) {
+            Wait.TIME.execute(task);
+        }
+
+        @Override
+        public boolean await(CompletableFuture<?> signal, long deadlineNanos) throws InterruptedException {
+            return Wait.TIME.await(signal, Wait.TIME.nanoTime() + deadlineNanos - nanoTime());
+        }
+    }
+
+    /** The times are milliseconds since the last use of the pooled connection. */
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        "a recent message,        0, 450, 499, false",
+        "an old message,          0, 100, 150, true",
+        "a newer subscriber,      1, 100, 100, true",
+        "a possible idle timeout, 0, 500, 500, true"
+    })
+    void anIdleConnectionIsValidatedUnlessAMessageRulesOutARestart(
+            String channel, long subscribedAt, long messageAt, long borrowedAt, boolean validated) throws Exception {
+        AtomicLong millis = new AtomicLong();
+        TimeSource time = new ManualClock(millis);
+        long deadline = Duration.ofSeconds(20).toNanos();
+        ConnectionSource source = new OwnConnectionPool(
+                new RedisEndpoint("127.0.0.1", server.published().getPort(), 2), time);
+        JedisConnector connector = new JedisConnector(source, time, deadline);
+        try {
+            JedisConnection pooled = source.borrow(deadline);
+            source.giveBack(pooled);
+            // Only a validation finds out that the connection is closed.
+            pooled.abort();
+
+            millis.set(subscribedAt);
+            AtomicInteger messages = new AtomicInteger();
+            connector.subscribe(channel, messages::incrementAndGet, deadline);
+            millis.set(messageAt);
+            admin.publish(channel, "0");
+            Wait.until("the message arrives", () -> messages.get() > 0);
+
+            millis.set(borrowedAt);
+            assertThat(source.borrow(deadline) != pooled)
+                    .as("the connection was replaced")
+                    .isEqualTo(validated);
         } finally {
             connector.close();
         }
