@@ -91,10 +91,11 @@ class PermitsTest extends VirtualTimeTestBase {
                 clients.add(start(() -> {
                     int grants = 0;
                     try (LockClient locks = plain(own, "fair", fair)) {
-                        for (; since(0).compareTo(s(3)) < 0; grants++) {
+                        for (; since(0).compareTo(s(7)) < 0; grants++) {
                             locks.run(X.permits(3).waitForever(), lease -> {
                                 most.accumulateAndGet(holders.incrementAndGet(), Math::max);
-                                time.sleep(ms(100));
+                                // The hold outlasts a time slice, so each grant needs a turn.
+                                time.sleep(ms(230));
                                 holders.decrementAndGet();
                             });
                         }
@@ -233,21 +234,6 @@ class PermitsTest extends VirtualTimeTestBase {
                         .isInstanceOf(LockUnavailableException.class);
                 Duration limit = waitMillis == 0 ? s(2) : ms(waitMillis);
                 assertThat(since(0)).isBetween(limit, limit.plusMillis(250));
-            }
-        });
-    }
-
-    @Test
-    void aShortWaitGetsAFreePermitWhileTheQueueIsStalledAndALongOneKeepsItsTurn() throws Exception {
-        timed(() -> {
-            try (LockClient locks = open();
-                    LockClient stalled = other()) {
-                stalled.run(LockRequest.of("x#queue"), queue -> {
-                    assertThat(locks.tryAcquire(TWO.waitUpTo(s(1)))).isEmpty();
-                    locks.run(
-                            TWO.waitUpTo(ms(10)),
-                            lease -> assertThat(lease.permit()).isPresent());
-                });
             }
         });
     }

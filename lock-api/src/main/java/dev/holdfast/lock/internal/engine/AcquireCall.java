@@ -10,12 +10,12 @@ import dev.holdfast.lock.internal.engine.acquire.AcquireOperation;
 import dev.holdfast.lock.internal.engine.acquire.Operation;
 import dev.holdfast.lock.internal.engine.acquire.Operation.Pause;
 import dev.holdfast.lock.internal.engine.acquire.Operation.Step;
-import dev.holdfast.lock.internal.engine.acquire.PermitOperation;
 import dev.holdfast.lock.internal.engine.request.Caller;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import dev.holdfast.lock.internal.engine.request.RetryPolicy;
+import dev.holdfast.lock.internal.engine.semaphore.PermitOperation;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.ViewHolds;
@@ -36,7 +36,9 @@ public final class AcquireCall {
         VIEW,
         ASYNC,
         /** A {@code GroupRound}'s attempt, which runs asynchronously for a blocked thread and reports no failure. */
-        GROUP_ROUND
+        GROUP_ROUND,
+        /** The engine's own asynchronous call, which listeners do not see. */
+        BACKGROUND
     }
 
     private final LockEngine engine;
@@ -65,10 +67,16 @@ public final class AcquireCall {
         this.client = engine.client();
         this.request = request;
         this.style = style;
-        this.thread = style == Style.ASYNC ? null : Thread.currentThread();
+        this.thread = style == Style.ASYNC || style == Style.BACKGROUND ? null : Thread.currentThread();
         this.startedAt = config.time().nanoTime();
         this.waitNanos = waitNanos;
-        this.events = client.listeners().beginCall(request.name());
+        this.events = beginEvents();
+    }
+
+    private EventSequencer beginEvents() {
+        return style == Style.BACKGROUND
+                ? client.listeners().silentCall()
+                : client.listeners().beginCall(request.name());
     }
 
     public String name() {
@@ -137,10 +145,9 @@ public final class AcquireCall {
                         ? request.withLabel(config.label())
                         : request)
                 .withDefaultLeaseAtMost(connection.backend().longestLease());
-        Caller caller = new Caller(complete, engine.ownerOf(request, thread), thread, events);
+        Caller caller = new Caller(complete, engine.ownerOf(request, thread), thread, events, null);
         if (request.permits() > 1) {
-            operation = new PermitOperation(
-                    connection.acquireContext(), caller, newRetryPolicy(), engine::handleOf, engine.whenClosed());
+            operation = new PermitOperation(connection.acquireContext(), engine.semaphores(), caller, newRetryPolicy());
         } else {
             operation = new AcquireOperation(connection.acquireContext(), caller, newRetryPolicy());
             inside = inside != null ? inside : client.views().staleHolder(request.name(), request.shared());
@@ -179,7 +186,7 @@ public final class AcquireCall {
             operation = null;
             inside = other;
             EventSequencer ended = events;
-            events = client.listeners().beginCall(request.name());
+            events = beginEvents();
             client.listeners().endCall(ended);
             return;
         }

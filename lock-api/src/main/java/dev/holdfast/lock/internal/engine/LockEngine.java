@@ -21,6 +21,7 @@ import dev.holdfast.lock.internal.config.SpiLevel;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.internal.engine.semaphore.Semaphores;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.LockTable;
@@ -36,12 +37,13 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The entry point for the public client. It owns the state that exists before the backend is open. Thread-safe. */
-public final class LockEngine {
+public final class LockEngine implements Semaphores.Engine {
     public static final long DEFAULT_WAIT = Duration.ofSeconds(10).toNanos();
 
     private final EngineConfig config;
@@ -50,6 +52,7 @@ public final class LockEngine {
     private final ListenerRegistry listeners;
     private final Connector connector;
     private final LockAdmin admin;
+    private final Semaphores semaphores;
     private final Function<Lease, LeaseHandle> handleOf;
 
     private LockEngine(
@@ -63,6 +66,8 @@ public final class LockEngine {
         connector = new Connector(config, () -> opener.open((backend, atOpen) -> wire(backend, atOpen, leaseFactory)));
         var unused = connector.whenClosed().thenRun(opener::close);
         admin = new LockAdmin(config, opener.provider().scheme(), connector, table);
+        semaphores = new Semaphores(this, config);
+        unused = connector.whenClosed().thenRun(semaphores::wakeAll);
     }
 
     private OpenBackend wire(LockBackend backend, Observed atOpen, Function<LeaseHandle, Lease> leaseFactory) {
@@ -156,6 +161,21 @@ public final class LockEngine {
         Lease lease = acquire(request);
         beginBody(lease, Thread.currentThread(), false);
         return lease;
+    }
+
+    @Override
+    public CompletableFuture<Lease> acquireInBackground(RequestSpec request) {
+        CompletableFuture<Lease> result = new CompletableFuture<>();
+        // Closing the client waits for the lease's release, instead of warning about it.
+        AcquireCall call =
+                new AcquireCall(this, request.withAwaitOnClose(), RequestSpec.UNLIMITED, AcquireCall.Style.BACKGROUND);
+        Consumer<@Nullable Lease> deliver = lease -> {
+            if (lease != null && !result.complete(lease)) {
+                handleOf(lease).rollBackInBackground();
+            }
+        };
+        new AsyncCall(this, call, result, deliver).start();
+        return result;
     }
 
     /** A client that is closing either sees the body and waits for it, or is seen here. */
@@ -254,6 +274,7 @@ public final class LockEngine {
         return connector.whenClosed();
     }
 
+    @Override
     public boolean isClosed() {
         return whenClosed().isDone();
     }
@@ -324,6 +345,11 @@ public final class LockEngine {
         return config;
     }
 
+    Semaphores semaphores() {
+        return semaphores;
+    }
+
+    @Override
     public LeaseHandle handleOf(Lease lease) {
         return handleOf.apply(lease);
     }

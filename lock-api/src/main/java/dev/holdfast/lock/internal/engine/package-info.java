@@ -24,8 +24,8 @@
  *
  * Read {@code acquire.AcquireOperation} first, and then {@code state.HeldLock}. This package opens the backend, wires
  * the components in {@code OpenBackend}, receives calls in {@code LockEngine}, and closes the client in
- * {@code Shutdown}. Each layer uses only the later ones: {@code pattern}, this package, {@code acquire}, {@code upkeep},
- * {@code state}, {@code task}, {@code request}.
+ * {@code Shutdown}. Each layer uses only the later ones: {@code pattern}, this package, {@code semaphore},
+ * {@code acquire}, {@code upkeep}, {@code state}, {@code task}, {@code request}.
  *
  * <h2>Threads</h2>
  *

@@ -8,7 +8,7 @@ import java.util.List;
 
 /** The saboteurs and mutants with a defect in labels, permits, asynchronous calls or elections. */
 final class PatternDefects {
-    private static final String PERMITS = "internal/engine/acquire/PermitOperation.java";
+    private static final String SEMAPHORE = "internal/engine/semaphore/";
     private static final String ASYNC = "internal/engine/pattern/AsyncAcquirer.java";
     private static final String CAMPAIGN = "internal/engine/pattern/Campaign.java";
 
@@ -61,9 +61,9 @@ final class PatternDefects {
                         "E8_labelAppearsInTheOwnerId"),
                 Mutant.of(
                         "scans one permit too many",
-                        PERMITS,
-                        "int permits = caller.request().permits();",
-                        "int permits = caller.request().permits() + 1;",
+                        SEMAPHORE + "PermitHints.java",
+                        "IntStream.range(0, count)",
+                        "IntStream.rangeClosed(0, count)",
                         "although all 3 permits are held",
                         "K1_noMoreLeasesThanPermits"),
                 Mutant.of(
@@ -75,35 +75,42 @@ final class PatternDefects {
                         "K1_noMoreLeasesThanPermits"),
                 Mutant.of(
                         "scans for permits without queueing",
-                        PERMITS,
-                        "if (limits.mayWait()) {",
-                        "if (false) {",
+                        SEMAPHORE + "PermitOperation.java",
+                        "waiters.requestTurn(requests.queueLock())",
+                        "true",
                         "the waiters that were served",
                         "K2_waitersAreServedInOrder"),
                 Mutant.of(
-                        "gives the queue lock the default lease",
-                        PERMITS,
-                        "QUEUE_LEASE = Duration.ofSeconds(3);",
-                        "QUEUE_LEASE = Duration.ofSeconds(30);",
+                        "takes a released permit back although others wait",
+                        SEMAPHORE + "PermitOperation.java",
+                        "hints.hasJustReleased()",
+                        "false",
+                        "the waiters that were served",
+                        "K2_waitersAreServedInOrder"),
+                Mutant.of(
+                        "never asks again for a permit that was busy",
+                        SEMAPHORE + "PermitHints.java",
+                        "permit.busyTick < tick",
+                        "permit.busyTick == 0",
                         "the holder and the first waiter are partitioned",
                         "K2_permitsReturnAfterHolderAndFirstWaiterHaveGone"),
                 Mutant.of(
                         "does not undo an interrupted request for a permit",
-                        PERMITS,
+                        SEMAPHORE + "PermitRequests.java",
                         "attempt.end();",
                         "if (attempt.next() == null) { attempt.end(); }",
                         "A's call was interrupted after",
                         "K2_interruptAtAnyRequestLeaksNoPermit"),
                 Mutant.of(
                         "does not undo a failed request for a permit",
-                        PERMITS,
+                        SEMAPHORE + "PermitRequests.java",
                         "attempt.end();",
                         "if (attempt.lease() != null || attempt.wasBusy()) { attempt.end(); }",
                         "A's call lost a response after",
                         "K2_lostResponseToAnyRequestLeaksNoPermit"),
                 Mutant.of(
                         "ends the wait for a permit at the first failed request",
-                        PERMITS,
+                        SEMAPHORE + "PermitScan.java",
                         "} catch (LockException e) {",
                         "} catch (LockException e) { if (true) { throw e; }",
                         "before its wait limit",

@@ -5,6 +5,7 @@ import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.AcquireCall;
+import dev.holdfast.lock.internal.engine.AsyncCall;
 import dev.holdfast.lock.internal.engine.LockEngine;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;

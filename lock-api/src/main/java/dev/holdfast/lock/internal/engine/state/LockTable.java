@@ -135,6 +135,10 @@ public final class LockTable {
     /** Ends the turn of a lock that is no longer held. */
     public void leave(HeldLock lock) {
         leave(lock.entry(), lock.attempt());
+        Runnable afterHold = lock.attempt().caller().afterHold();
+        if (afterHold != null) {
+            afterHold.run();
+        }
     }
 
     /** Ends an attempt's turn or its shared hold, and admits the next waiter. This method is idempotent. */
@@ -190,6 +194,16 @@ public final class LockTable {
     /** Returns what is known about a lock, for a waiter that never had a turn. */
     public WaitQueue.Status status(LockEntry entry) {
         return mutex.get(entry::status);
+    }
+
+    /** Returns whether this client holds the lock exclusively or, if asked, has not finished releasing it. */
+    public boolean isHeld(String name, boolean includingRelease) {
+        return mutex.get(() -> {
+            LockEntry entry = entries.get(name);
+            return entry != null
+                    && entry.attempts().stream()
+                            .anyMatch(includingRelease ? LockAttempt::wasGranted : LockAttempt::holdsLock);
+        });
     }
 
     /** Returns whether the current thread acquired this lock and still holds it, to explain a self-deadlock. */

@@ -1,11 +1,9 @@
-package dev.holdfast.lock.internal.engine.pattern;
+package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.internal.BoundedExecutor;
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.internal.engine.AcquireCall;
-import dev.holdfast.lock.internal.engine.LockEngine;
 import dev.holdfast.lock.internal.engine.acquire.Operation.Pause;
 import dev.holdfast.lock.internal.engine.acquire.Operation.Step;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
@@ -25,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The state of this class is confined to the client's dispatcher, which never blocks. Every other thread reports to
  * it: the caller, the timer, the thread that signals a pause, and the worker that has run a step.
  */
-final class AsyncCall {
+public final class AsyncCall {
     private final LockEngine engine;
     private final AsyncPools pools;
     private final TimeSource time;
@@ -47,7 +45,8 @@ final class AsyncCall {
      * @param result receives a failure; completing it from outside withdraws the call
      * @param onOutcome receives the lease, or null if the lock stayed busy, on a thread that may block
      */
-    AsyncCall(LockEngine engine, AcquireCall call, CompletableFuture<?> result, Consumer<@Nullable Lease> onOutcome) {
+    public AsyncCall(
+            LockEngine engine, AcquireCall call, CompletableFuture<?> result, Consumer<@Nullable Lease> onOutcome) {
         this.engine = engine;
         this.pools = engine.client().pools();
         this.time = engine.config().time();
@@ -56,7 +55,7 @@ final class AsyncCall {
         this.onOutcome = onOutcome;
     }
 
-    void start() {
+    public void start() {
         pools.dispatcher.execute(() -> {
             // A call must not overtake those that waited for the connection.
             if (pools.hasConnectingCalls() || !engine.isConnected()) {
