@@ -51,6 +51,8 @@ final class TckCommand implements Callable<Integer> {
             new DurationArgument("--lease", Duration.ofSeconds(1), Duration.ofMillis(100), Duration.ofSeconds(5));
     private static final DurationArgument KEPT =
             new DurationArgument("--kept", Duration.ofSeconds(1), Duration.ofMillis(100), Duration.ofSeconds(30));
+    private static final DurationArgument IDLE =
+            new DurationArgument("--idle", Duration.ofSeconds(70), Duration.ofSeconds(1), Duration.ofHours(12));
 
     @Spec
     private CommandSpec spec = CommandSpec.create();
@@ -108,8 +110,14 @@ final class TckCommand implements Callable<Integer> {
     @Option(
             names = "--spec-revision",
             paramLabel = "N",
-            description = "The revision of the specification to check, 1 to 3 (default: 3 if bundled, otherwise 1).")
+            description = "The revision of the specification to check, 1 to 3 (default: 3).")
     private @Nullable Integer specRevision;
+
+    @Option(
+            names = "--idle",
+            paramLabel = "TIME",
+            description = "How long locks stay unused before their tokens are compared (default: 70s).")
+    private @Nullable String idle;
 
     @Option(names = "--full", description = "Run the full profile instead of the quick one.")
     private boolean full;
@@ -173,6 +181,9 @@ final class TckCommand implements Callable<Integer> {
                 "lease=" + millis(LEASE, lease)));
         if (kept != null) {
             command.add("kept=" + millis(KEPT, kept));
+        }
+        if (idle != null) {
+            command.add(1, "-Dholdfast.idle=" + millis(IDLE, idle) / 1000 + "s");
         }
         if (specRevision != null) {
             command.add("spec-revision=" + specRevision);

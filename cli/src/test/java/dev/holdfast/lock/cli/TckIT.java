@@ -157,6 +157,13 @@ class TckIT {
     }
 
     @Test
+    void theIdleTimeCanBeChosen() throws Exception {
+        assertThat(tck("--uri", "memory://x", "--only", "F1_tokensRiseAfterAnIdleTime", "--idle", "1s")
+                        .out())
+                .contains("idle locks were tested for 1 s");
+    }
+
+    @Test
     void listsTheChecks() throws Exception {
         ChildJvm.Result all = tck("--list");
         assertThat(all.exit()).isZero();

@@ -48,7 +48,8 @@ public interface Harness extends AutoCloseable {
 
     /**
      * Returns the revision of the specification that the provider follows; the latest is 3. The checks of later rules
-     * are skipped, so a new TCK does not fail an existing provider.
+     * are skipped, and the verdict names their families. The checks of a claim, such as {@code sharedLocks}, run at every
+     * revision.
      */
     default int specRevision() {
         return 1;

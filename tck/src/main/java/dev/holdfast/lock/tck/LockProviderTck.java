@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.internal.checks.FreeLockChecks;
 import dev.holdfast.lock.tck.internal.checks.GrayFailureChecks;
 import dev.holdfast.lock.tck.internal.checks.GuaranteesChecks;
 import dev.holdfast.lock.tck.internal.checks.HandoffChecks;
+import dev.holdfast.lock.tck.internal.checks.IdleTokenChecks;
 import dev.holdfast.lock.tck.internal.checks.InspectionChecks;
 import dev.holdfast.lock.tck.internal.checks.InterleavingChecks;
 import dev.holdfast.lock.tck.internal.checks.InterruptChecks;
@@ -146,7 +147,7 @@ public abstract class LockProviderTck {
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Fencing implements FencingChecks {}
+    final class Fencing implements FencingChecks, IdleTokenChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)

@@ -64,9 +64,9 @@ class ModesTest {
     }
 
     @Test
-    void readersNeedTheClaimAndTheRevision() throws IOException {
+    void readersNeedOnlyTheClaim() throws IOException {
         assertThat(modesOf(NotClaiming.class, "quick", "")).containsExactly(Modes.EXCLUSIVE);
-        assertThat(modesOf(EarlierRevision.class, "quick", "")).containsExactly(Modes.EXCLUSIVE);
+        assertThat(modesOf(EarlierRevision.class, "quick", "")).containsExactly(Modes.values());
         assertThat(messages(run(NotClaiming.class, "quick", "shared", CHECK)
                         .testEvents()
                         .aborted()))

@@ -86,7 +86,8 @@ final class FaultSaboteurs {
                             }
                         },
                         "without a quorum, B tried to acquire",
-                        "G5_majorityIsLostAndNobodyIsGranted"),
+                        "G5_majorityIsLostAndNobodyIsGranted",
+                        "G5_leaderWithoutAQuorumGrantsNothing"),
                 Saboteur.of(
                         "resets tokens after an election",
                         () -> new QuorumCluster(3) {
@@ -127,6 +128,13 @@ final class FaultSaboteurs {
                         "G4_minorityIsLostWhileOneHoldsAndOthersWait",
                         "G4_pausedMinorityReturnsAndGrantsNothing",
                         "G5_majorityIsLostAndNobodyIsGranted"),
+                Saboteur.of(
+                        "confirms a grant before replicating it",
+                        () -> new StaleLeaderCluster(StaleLeaderCluster.Unreplicated.GRANT, Duration.ofMillis(300)),
+                        "EXCLUSION under NODE_PARTITION is claimed",
+                        "G1_underNodePartition",
+                        "G5_leaderWithoutAQuorumGrantsNothing",
+                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait"),
                 Saboteur.of(
                         "elects no other leader",
                         () -> new QuorumCluster(3) {

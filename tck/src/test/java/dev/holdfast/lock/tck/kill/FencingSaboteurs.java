@@ -7,6 +7,7 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.LockProvider;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,11 @@ final class FencingSaboteurs {
 
     static List<Saboteur> all() {
         return List.of(
+                Saboteur.of(
+                        "expires an idle token counter",
+                        () -> new ExpiringCounter(Duration.ofMinutes(1)),
+                        "after an idle time",
+                        "F1_tokensRiseAfterAnIdleTime"),
                 Saboteur.of(
                         "counts tokens in each client",
                         () -> new BackendInterceptor() {

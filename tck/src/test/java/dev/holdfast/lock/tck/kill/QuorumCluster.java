@@ -39,6 +39,10 @@ class QuorumCluster extends BackendInterceptor {
         leader = members.get(0);
     }
 
+    Member leader() {
+        return leader == null ? members.get(0) : leader;
+    }
+
     /** Returns the number of members needed for a quorum. */
     int quorum() {
         return members.size() / 2 + 1;
@@ -164,7 +168,7 @@ class QuorumCluster extends BackendInterceptor {
 
             @Override
             public ServerNode leader() {
-                return leader == null ? members.get(0) : leader;
+                return QuorumCluster.this.leader();
             }
         };
     }

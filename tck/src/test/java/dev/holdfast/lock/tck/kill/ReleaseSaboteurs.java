@@ -155,6 +155,7 @@ final class ReleaseSaboteurs {
                         },
                         "which was free, but the result was busy",
                         "E3_freeForEveryClientAfterRelease",
+                        "F1_tokensRiseAfterAnIdleTime",
                         "E6_inspectionTellsWhoHoldsAndWhoWaits",
                         "N5_releaseDuringARenewalIsTheEndOfIt",
                         "E2_secondCallerOfTheSameClientIsRefused",

@@ -268,7 +268,8 @@ final class SharedDefects {
                             }
                         },
                         "tokens out of order",
-                        "H3_tokensRiseAcrossModes"),
+                        "H3_tokensRiseAcrossModes",
+                        "F1_tokensRiseAfterAnIdleTime"),
                 Saboteur.of(
                         "leaves a released reader to expire",
                         () -> new BackendInterceptor() {

@@ -63,7 +63,7 @@ public record Suite(String name, Profile rounds, List<Check> checks) {
                         : "SOAK: the gate profile leaves this check to the quick and full profiles");
     }
 
-    private boolean isWithinGate() {
+    public boolean isWithinGate() {
         return name.equals(GATE) || name.equals(SMOKE) || name.equals(REGRESSION);
     }
 

@@ -102,6 +102,11 @@ final class BackendDriver implements LockDriver {
         return revived.renew() ? Optional.of(Lease.of(revived)) : Optional.empty();
     }
 
+    /** Returns whether the servers confirm that the lease, which may have ended, still owns its lock. */
+    boolean check(Lease lease) throws InterruptedException {
+        return source(lease).check(time.nanoTime() + ctx.operationTimeout().toNanos());
+    }
+
     @Override
     public LockGuarantees guarantees() {
         return backend.observed().effective();

@@ -70,6 +70,15 @@ final class BackendLease implements AcquireAttempt, LeaseSource {
         }
     }
 
+    /** Sends a check unless the backend has reported a loss, and returns whether the servers confirmed the hold. */
+    boolean check(long deadline) throws InterruptedException {
+        try {
+            return state == LeaseState.HELD && hold().check(deadline) instanceof HoldState.Held;
+        } catch (BackendException e) {
+            return false;
+        }
+    }
+
     long deadline() {
         return time.nanoTime() + TIMEOUT.toNanos();
     }

@@ -140,7 +140,7 @@ public interface GrayFailureChecks {
         assertExcludedFor(ctx, ctx.serverExpiry().plus(ctx.handoffLimit()), leases, b, fault);
     }
 
-    private static List<TestClient> openClients(CheckContext ctx) throws Exception {
+    static List<TestClient> openClients(CheckContext ctx) throws Exception {
         List<TestClient> clients = new ArrayList<>();
         for (int i = 0; i < CLIENTS; i++) {
             clients.add(Clients.connected(ctx));

@@ -47,7 +47,10 @@ public interface GuaranteesChecks {
     @Under(Condition.NODE_LOSS)
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underNodeLoss(CheckContext ctx) throws Exception {
-        FaultScenario.run(ctx, Fault.NODE_LOSS, FaultScenario::injectAll);
+        FaultScenario.run(ctx, Fault.NODE_LOSS, scenario -> {
+            NodeFaultTrial.run(scenario, Fault.NODE_LOSS);
+            scenario.injectAll();
+        });
     }
 
     @Test
@@ -57,7 +60,10 @@ public interface GuaranteesChecks {
     @Under(Condition.NODE_PARTITION)
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underNodePartition(CheckContext ctx) throws Exception {
-        FaultScenario.run(ctx, Fault.NODE_PARTITION, FaultScenario::injectAll);
+        FaultScenario.run(ctx, Fault.NODE_PARTITION, scenario -> {
+            NodeFaultTrial.run(scenario, Fault.NODE_PARTITION);
+            scenario.injectAll();
+        });
     }
 
     @Test

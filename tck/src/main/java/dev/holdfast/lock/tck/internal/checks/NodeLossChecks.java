@@ -36,6 +36,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks the temporary loss of a minority or a majority of the servers while a lock has a holder and waiters. */
@@ -221,8 +222,62 @@ public interface NodeLossChecks {
         }
     }
 
+    @Test
+    @Rule({"G5", "G1", "G4"})
+    @Title("A leader that has lost its quorum grants no lock")
+    @Under(Condition.QUORUM_LOSS)
+    @WithReaders(gate = Modes.SHARED_HOLDER)
+    default void required_G5_leaderWithoutAQuorumGrantsNothing(CheckContext ctx) throws Exception {
+        List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
+        ctx.assumeApplicable(nodes.size() > 2, "a leader needs a quorum only among at least three servers");
+        // A primary with asynchronous replicas is its own quorum, and claims neither fault.
+        ctx.assumeDeclared(
+                Stream.of(Fault.NODE_LOSS, Fault.NODE_PARTITION)
+                        .anyMatch(ctx.effective().exclusion()::contains),
+                "exclusion under NODE_LOSS or NODE_PARTITION");
+        List<Modes> allModes = ctx.modes();
+        List<TestClient> clients = GrayFailureChecks.openClients(ctx);
+        Injection followers = new NodeLoss(ctx.clock(), nodes.subList(nodes.size() / 2, nodes.size()));
+        Scenarios attempts = new Scenarios(ctx);
+
+        Action heal = inject(ctx, Fault.SERVER_RESTART, followers, () -> {
+            for (TestClient client : clients) {
+                for (Modes modes : allModes) {
+                    LockRequest request = modes.holder(ctx.request(ctx.newLockName()));
+                    attempts.start(client + "'s attempt", () -> assertLeaderDoesNotGrant(client, request, followers));
+                }
+            }
+        });
+        attempts.await();
+
+        heal.run();
+        for (TestClient client : clients) {
+            client.assertReleasesOrRetries(
+                    client.assertAcquiresAfterRecovery(ctx.newLockName(), "the quorum has returned"));
+        }
+    }
+
+    private static void assertLeaderDoesNotGrant(TestClient client, LockRequest request, Injection followers)
+            throws InterruptedException {
+        try {
+            assertTrue(
+                    client.tryAcquire(request).isEmpty(),
+                    "the leader granted %s to %s without a quorum: %s",
+                    request.name(),
+                    client,
+                    followers.name());
+        } catch (LockException e) {
+            // The other check of G5 judges the type of the exception.
+        }
+    }
+
     /** Injects the fault, verifies that it is active, and returns an idempotent action that heals it. */
     static Action inject(CheckContext ctx, Fault fault, Injection injection) throws Exception {
+        return inject(ctx, fault, injection, () -> {});
+    }
+
+    /** Like the other method, and runs an action before the verification, which can outlast a leader's step-down. */
+    static Action inject(CheckContext ctx, Fault fault, Injection injection, Action atOnce) throws Exception {
         AtomicBoolean healed = new AtomicBoolean();
         Disruption disruption = ctx.history().beginFault(fault);
         Action heal = () -> {
@@ -236,6 +291,7 @@ public interface NodeLossChecks {
         assertConclusive(!injection.hasStruck(), "not proved: the servers show a fault that was not injected yet");
         injection.strike(() -> injection);
         ctx.events().fault(injection.name());
+        atOnce.run();
         assertConclusive(
                 injection.hasStruck(), "not injected: the servers show nothing of the fault: %s", injection.name());
         return heal;

@@ -80,7 +80,6 @@ public interface PermitChecks {
     @Rule("K2")
     @Title("Waiters for a permit are served in order")
     default void required_K2_waitersAreServedInOrder(CheckContext ctx) throws Exception {
-        ctx.assumeRevision(3);
         ctx.assumeDeclared(ctx.effective().fairness() == Fairness.FIFO, "FIFO fairness");
         TestClient a = ctx.newClient();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName()).permits(2);

@@ -167,12 +167,16 @@ public interface SharedInspectionChecks {
             } else {
                 operator.revoke(x, revoked.id());
             }
-        } catch (MissingHook e) {
+            operator.assertReleases(operator.assertAcquiresWithin(
+                    ctx.serverExpiry().plus(ctx.handoffLimit()), ctx.request(x), "its only reader was revoked"));
+        } catch (RuntimeException | AssertionError e) {
+            // Before revision 3, Harness.revoke does not have to find readers.
+            if (!(e instanceof MissingHook || (onServer && ctx.harness().specRevision() < 3))) {
+                throw e;
+            }
             ctx.log("no revocation on the server: " + e.getMessage());
             return;
         }
-        operator.assertReleases(operator.assertAcquiresWithin(
-                ctx.serverExpiry().plus(ctx.handoffLimit()), ctx.request(x), "its only reader was revoked"));
         Lease next = Readers.join(operator, Readers.lasting(ctx, x));
         assertDetectsRevocation(ctx, revoked);
         a.release(revoked);

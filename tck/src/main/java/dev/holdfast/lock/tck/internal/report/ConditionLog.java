@@ -8,6 +8,7 @@ import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.history.Evidence;
 import dev.holdfast.lock.tck.internal.history.Waiver;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records the condition of each lock in a check that runs independent trials, one per lock. An entry overrides the
@@ -28,6 +30,8 @@ public final class ConditionLog {
     private final Set<String> passed = ConcurrentHashMap.newKeySet();
     private final List<Unclaimed> unclaimed = new CopyOnWriteArrayList<>();
     private volatile boolean outage;
+    private volatile boolean omittedByRevision;
+    private volatile @Nullable Duration idleTime;
 
     /** A violation after a fault that the provider does not claim to survive. */
     record Unclaimed(Condition condition, Property property, Fault fault, String description) {}
@@ -64,6 +68,24 @@ public final class ConditionLog {
 
     boolean hadOutage() {
         return outage;
+    }
+
+    /** Records that the check is skipped because the harness follows an earlier revision of the specification. */
+    public void recordOmissionByRevision() {
+        omittedByRevision = true;
+    }
+
+    boolean isOmittedByRevision() {
+        return omittedByRevision;
+    }
+
+    /** Records for how long locks were unused without losing their token counters. */
+    public void recordIdleTime(Duration tested) {
+        idleTime = tested;
+    }
+
+    Optional<Duration> idleTime() {
+        return Optional.ofNullable(idleTime);
     }
 
     /** Records the violations that an unclaimed fault explains. They do not fail the check, but the verdict names them. */

@@ -47,9 +47,17 @@ public record Headline(String subject, Status status, String detail) {
     /** Returns the lines for mutual exclusion, node-loss tolerance and token monotonicity. */
     static List<Headline> of(Report report) {
         return List.of(
-                safety(report, "Mutual exclusion", Property.EXCLUSION),
+                safety(report, "Mutual exclusion", Property.EXCLUSION)
+                        .plus(
+                                "specRevision " + report.header("specRevision") + " left out checks of ",
+                                String.join(", ", report.omittedFamilies())),
                 nodeLoss(report),
-                safety(report, "Token monotonicity", Property.TOKEN_ORDER));
+                safety(report, "Token monotonicity", Property.TOKEN_ORDER)
+                        .plus(
+                                "idle locks were tested for ",
+                                report.idleTime()
+                                        .map(idle -> idle.toSeconds() + " s")
+                                        .orElse("")));
     }
 
     private static Headline safety(Report report, String subject, Property property) {
@@ -115,6 +123,11 @@ public record Headline(String subject, Status status, String detail) {
         if (claim.evidence() == MatrixCell.Evidence.INCONCLUSIVE || !nodesWereKilled) {
             return new Headline(subject, Status.NOT_TESTED, "claimed, but no check completed with a node killed");
         }
+        if (report.cells().stream()
+                .anyMatch(cell ->
+                        NODE_FAULTS.contains(cell.fault()) && cell.evidence() == MatrixCell.Evidence.INCONCLUSIVE)) {
+            return new Headline(subject, Status.NOT_TESTED, "the check of a node fault failed without evidence");
+        }
         return withoutViolation(report, subject, checks);
     }
 
@@ -176,8 +189,8 @@ public record Headline(String subject, Status status, String detail) {
                 .collect(Collectors.joining(", "));
     }
 
-    private Headline plus(String introduction, String faults) {
-        return faults.isEmpty() ? this : new Headline(subject, status, detail + "; " + introduction + faults);
+    private Headline plus(String introduction, String text) {
+        return text.isEmpty() ? this : new Headline(subject, status, detail + "; " + introduction + text);
     }
 
     /** Returns the status as readers see it, such as {@code not tested}. */

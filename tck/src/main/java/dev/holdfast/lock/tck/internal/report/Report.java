@@ -11,12 +11,14 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +58,7 @@ public final class Report {
         header.put("provider", scheme);
         header.put("providerClass", providerClass);
         header.put("configuration", harness.configuration());
+        header.put("specRevision", harness.specRevision());
         header.put("clock", virtual ? "virtual" : "real");
     }
 
@@ -171,6 +174,22 @@ public final class Report {
         return conditions.getOrDefault(check, new ConditionLog());
     }
 
+    /** Returns the families with checks that the harness's revision of the specification has left out. */
+    synchronized List<String> omittedFamilies() {
+        return checks.stream()
+                .filter(check -> conditions(check).isOmittedByRevision())
+                .map(Check::family)
+                .distinct()
+                .toList();
+    }
+
+    /** Returns the idle time that the token counters have outlived, if it was tested. */
+    synchronized Optional<Duration> idleTime() {
+        return conditions.values().stream()
+                .flatMap(log -> log.idleTime().stream())
+                .findAny();
+    }
+
     /** Returns the violations that any check saw after an unclaimed fault. */
     synchronized List<ConditionLog.Unclaimed> unclaimedViolations() {
         return checks.stream()
@@ -263,6 +282,8 @@ public final class Report {
                 .forEach(line ->
                         verdict.put(line.subject().toLowerCase(Locale.ROOT).replace(' ', '-'), line.status()));
         all.put("verdict", verdict);
+        all.put("omittedFamilies", omittedFamilies());
+        idleTime().ifPresent(idle -> all.put("idleMs", idle.toMillis()));
         ConditionVerdict byCondition = byCondition();
         all.put("sentence", byCondition.sentence());
         all.put(

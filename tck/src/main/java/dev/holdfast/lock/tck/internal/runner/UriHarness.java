@@ -58,7 +58,7 @@ public final class UriHarness implements Harness {
     private final boolean proxied;
     private final Map<Hook, String> commands;
     private final List<CommandNode> nodes;
-    private volatile int specRevision;
+    private volatile int specRevision = 3;
 
     /**
      * The timing properties of the servers.
@@ -91,8 +91,6 @@ public final class UriHarness implements Harness {
         this.uri = uri;
         this.timing = timing;
         this.commands = commands;
-        // Only Holdfast's own providers are known to follow the latest revision.
-        specRevision = provider.getClass().getName().startsWith("dev.holdfast.lock.") ? 3 : 1;
         options = LockOptions.parse(uri);
         List<InetSocketAddress> hosts = options.hosts(0);
         proxied = !direct && !hosts.isEmpty() && hosts.stream().noneMatch(host -> host.getPort() == 0);

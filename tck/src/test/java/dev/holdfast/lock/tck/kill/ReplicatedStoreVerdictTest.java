@@ -1,0 +1,134 @@
+package dev.holdfast.lock.tck.kill;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.lock.Property;
+import dev.holdfast.lock.spi.AcquireAttempt;
+import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.tck.DirectRun;
+import dev.holdfast.lock.tck.Harness;
+import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.fault.Proxies;
+import dev.holdfast.lock.tck.internal.report.CheckResult;
+import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
+import dev.holdfast.lock.tck.internal.report.Report;
+import dev.holdfast.lock.tck.internal.runner.Catalog;
+import dev.holdfast.lock.tck.kill.StaleLeaderCluster.Unreplicated;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Verifies the verdicts on common mistakes with replicated stores, in the safety profile and at revision 1. */
+class ReplicatedStoreVerdictTest {
+    private static final String PARTITION = "G1_underNodePartition";
+    private static final String LONE_LEADER = "G5_leaderWithoutAQuorumGrantsNothing";
+    private static final String IDLE = "F1_tokensRiseAfterAnIdleTime";
+    private static final Duration STEP_DOWN = Duration.ofSeconds(2);
+
+    @TempDir
+    Path reports = Path.of("");
+
+    @ParameterizedTest
+    @CsvSource({
+        "GRANT, 200, EXCLUSION",
+        "GRANT, 6000, EXCLUSION",
+        "SHARED_GRANT, 2000, EXCLUSION",
+        "RENEWAL, 500, EXCLUSION",
+        "SHARED_RENEWAL, 2000, EXCLUSION",
+        "RENEWAL, 5000, EXCLUSION",
+        "COUNTER, 2000, TOKEN_ORDER"
+    })
+    void unreplicatedWriteFailsWithEvidence(Unreplicated defect, int stepDownMillis, Property violated) {
+        Report report = run(new StaleLeaderCluster(defect, Duration.ofMillis(stepDownMillis)), PARTITION);
+
+        assertThat(report.failures().stream().flatMap(failure -> failure.result().evidence().stream()))
+                .anyMatch(evidence -> evidence.property() == violated);
+        assertThat(ConsoleSummary.of(report)).contains("Node-loss tolerance: FAILED");
+    }
+
+    @Test
+    void staleCheckFailsWithoutEvidence() {
+        assertThat(ConsoleSummary.of(run(new StaleLeaderCluster(Unreplicated.CHECK, STEP_DOWN), PARTITION)))
+                .contains("Hold.check confirmed", "Mutual exclusion:    not tested");
+    }
+
+    @Test
+    void grantWithoutAQuorumFails() {
+        assertThat(ConsoleSummary.of(run(new StaleLeaderCluster(Unreplicated.GRANT, STEP_DOWN), LONE_LEADER)))
+                .contains("the leader granted");
+    }
+
+    @Test
+    void leaderThatWaitsForItsQuorumPasses() {
+        Report report =
+                run(new StaleLeaderCluster(Unreplicated.NOTHING, STEP_DOWN), "G1_underNode.*|G[45]_.*|G1_leader.*");
+
+        assertThat(report.failures()).as(ConsoleSummary.of(report)).isEmpty();
+        assertThat(ConsoleSummary.of(report)).contains("Node-loss tolerance: passed");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 60, 3600})
+    void expiringCounterFailsWithEvidence(int seconds) {
+        assertThat(ConsoleSummary.of(run(new ExpiringCounter(Duration.ofSeconds(seconds)), IDLE)))
+                .contains("Token monotonicity:  FAILED", "tokens out of order");
+    }
+
+    @Test
+    void verdictStatesTheIdleTimeThatACounterOutlived() {
+        Report report = run(new BackendInterceptor(), IDLE);
+
+        assertThat(report.failures()).isEmpty();
+        assertThat(report.headlines().get(2).detail()).contains("idle locks were tested for 7200 s");
+    }
+
+    @Test
+    void claimOfSharedLocksIsTested() {
+        BackendInterceptor readersIgnoreWriters = new BackendInterceptor() {
+            @Override
+            AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                    throws BackendException, InterruptedException {
+                AcquireResult result = super.acquire(client, attempt, deadline);
+                return attempt.shared() && result instanceof AcquireResult.Busy
+                        ? steal(client, attempt, deadline)
+                        : result;
+            }
+        };
+
+        assertThat(ConsoleSummary.of(run(readersIgnoreWriters, "H1_.*")))
+                .contains("Mutual exclusion:    FAILED", "two holders");
+        assertThat(run(new BackendInterceptor(), "H1_.*").failures()).isEmpty();
+    }
+
+    @Test
+    void claimOfFairnessIsTestedAndOmittedFamiliesAreNamed() {
+        Report report = DirectRun.of(
+                atFirstRevision(new BackendInterceptor()), Catalog.all(Profile.QUICK), "(K\\d|T\\d|W13)_.*", reports);
+
+        assertThat(report.count(CheckResult.Outcome.PASSED)).isOne();
+        assertThat(ConsoleSummary.of(report)).contains("specRevision 1 left out checks of Waiting, Permits, Election");
+    }
+
+    @Test
+    void earlierHarnessNeedNotRevokeReaders() {
+        Harness harness = Proxies.override(
+                Harness.class, atFirstRevision(new BackendInterceptor()), "revoke", (args, call) -> null);
+        Report report = DirectRun.of(harness, Catalog.all(Profile.QUICK), "H6_revokedReaderDoesNotRevive", reports);
+
+        assertThat(report.failures()).isEmpty();
+        assertThat(report.count(CheckResult.Outcome.PASSED)).isPositive();
+    }
+
+    private Report run(BackendInterceptor backend, String checks) {
+        return DirectRun.of(atFirstRevision(backend), Catalog.safety(), checks, reports);
+    }
+
+    private static Harness atFirstRevision(BackendInterceptor backend) {
+        return Proxies.override(Harness.class, backend.harness(true, true), "specRevision", (args, call) -> 1);
+    }
+}
