@@ -60,7 +60,8 @@ public interface IdleTokenChecks {
         ctx.conditions().recordIdleTime(idle);
     }
 
-    private static Duration idleTime(CheckContext ctx) {
+    /** Returns how long the check leaves its locks unused. */
+    static Duration idleTime(CheckContext ctx) {
         if (ctx.clock().isVirtual()) {
             return Duration.ofHours(2);
         }

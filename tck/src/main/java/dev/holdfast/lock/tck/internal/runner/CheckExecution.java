@@ -2,6 +2,7 @@ package dev.holdfast.lock.tck.internal.runner;
 
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.checks.IdleTokenChecks;
 import dev.holdfast.lock.tck.internal.checks.NemesisChecks;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
@@ -32,6 +33,9 @@ final class CheckExecution {
 
     /** Returns the limit of a check. For most checks of a provider JUnit's timeout decides, which a subclass may change. */
     static Duration limitOf(Check check, CheckContext ctx) {
+        if (check.method().getDeclaringClass() == IdleTokenChecks.class) {
+            return TimeLimit.SERVERS.plus(ctx.clock().isVirtual() ? Duration.ZERO : IdleTokenChecks.idleTime(ctx));
+        }
         if (ctx.isAdapter()) {
             return Duration.ofMinutes(3).plus(ctx.lease().multipliedBy(60));
         }
