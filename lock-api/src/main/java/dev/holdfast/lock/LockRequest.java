@@ -163,8 +163,8 @@ public final class LockRequest {
      * and permit {@code i} is the lock {@code NAME#permit-i}. No count is stored: callers that disagree get at most the
      * largest count in use.
      *
-     * <p>A caller takes a free permit at once. If all are busy, its client queues at the lock {@code NAME#queue}. A
-     * client may reuse a permit for up to {@code count} times 75 ms before it gives way to other clients. A fencing token
+     * <p>A caller takes a free permit at once. If it finds none, its client queues at the lock {@code NAME#queue}. A
+     * client may reuse a permit for a time slice of at most 4.5 s before it gives way to other clients. A fencing token
      * orders only the holders of one {@linkplain Lease#permit() permit}.
      *
      * <p>The acquire call throws {@link IllegalArgumentException} if the request is also reentrant. Groups and

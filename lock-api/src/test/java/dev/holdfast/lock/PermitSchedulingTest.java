@@ -80,7 +80,7 @@ class PermitSchedulingTest extends VirtualTimeTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, 100, 250})
+    @ValueSource(ints = {0, 100, 250, 5000})
     void theOnlyFreePermitIsFoundOnASlowNetwork(int waitMillis) throws Exception {
         LockRequest request = X.permits(64).waitUpTo(ms(waitMillis));
         scenario(() -> {
@@ -89,6 +89,20 @@ class PermitSchedulingTest extends VirtualTimeTestBase {
                 client(ms(20)).acquire(request).close();
             }
             assertThat(server.size()).isEqualTo(63);
+        });
+    }
+
+    @Test
+    void aCallerQueuesWithoutScanningALargeFullSemaphore() throws Exception {
+        scenario(() -> {
+            hold(client(ms(0)), X.permits(64), 64);
+            hold(client(ms(0)), QUEUE, 1);
+            try (LockClient locks = open()) {
+                var waiter = locks.acquireAsync(X.permits(64));
+                time.sleep(ms(10));
+                assertThat(waiter).isNotDone();
+                assertThat(provider.acquires.get()).isBetween(8, 10);
+            }
         });
     }
 

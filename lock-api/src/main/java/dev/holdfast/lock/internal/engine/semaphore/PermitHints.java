@@ -22,10 +22,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class PermitHints {
     /** A turn at the queue takes about this many requests while nine of ten permits are busy. */
-    private static final int REQUESTS_PER_TURN = 12;
+    private static final int REQUESTS_PER_TURN = 16;
 
     private static final long MIN_TURN = Duration.ofMillis(10).toNanos();
-    private static final long MAX_TURN = Duration.ofMillis(50).toNanos();
+    private static final long MAX_TURN = Duration.ofMillis(80).toNanos();
+    /** With its jitter, a slice then stays below half of the default wait. */
+    private static final long MAX_MEAN_SLICE = Duration.ofSeconds(3).toNanos();
 
     /** Covers the longest pause of a polling client, with a margin. */
     private static final long POLL_TIME = Duration.ofMillis(250).toNanos();
@@ -122,7 +124,8 @@ final class PermitHints {
 
     /** A slice lasts one turn per permit, so that slices end no faster than the queue moves. Jitter spreads their ends. */
     private long newSliceNanos() {
-        long mean = permits.size() * Math.max(MIN_TURN, Math.min(MAX_TURN, REQUESTS_PER_TURN * requestNanos));
+        long turn = Math.max(MIN_TURN, Math.min(MAX_TURN, REQUESTS_PER_TURN * requestNanos));
+        long mean = Math.min(MAX_MEAN_SLICE, permits.size() * turn);
         return mean / 2 + ThreadLocalRandom.current().nextLong(mean);
     }
 

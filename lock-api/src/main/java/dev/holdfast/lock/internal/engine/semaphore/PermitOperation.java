@@ -98,7 +98,7 @@ public final class PermitOperation implements Operation {
             case REUSE -> reuse(Objects.requireNonNull(reusable));
             case POLL -> poll();
             case WATCH -> watch();
-            default -> endWith(scan.finishPass(scanDeadline(), null));
+            default -> endWith(scan.continuePass(scanDeadline(), null));
         };
         return null;
     }
@@ -114,7 +114,7 @@ public final class PermitOperation implements Operation {
             return State.WAIT;
         }
         if (lease == null) {
-            lease = scan.finishPass(scanDeadline(), slice);
+            lease = scan.continuePass(scanDeadline(), slice);
         }
         return lease != null || Deadlines.hasPassed(time, limits.waitDeadline()) ? endWith(lease) : State.WAIT;
     }

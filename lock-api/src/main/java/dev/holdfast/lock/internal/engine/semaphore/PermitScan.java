@@ -12,6 +12,7 @@ import dev.holdfast.lock.internal.engine.semaphore.PermitHints.Slice;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import java.time.Duration;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -28,6 +29,9 @@ final class PermitScan {
     /** Probes take free permits from other callers for a moment, so they begin only when most seem to be busy. */
     private static final int TRIES_BEFORE_PROBING = 4;
 
+    private static final int TRIES_BEFORE_QUEUEING = 8;
+    private static final long TIME_TO_QUEUE = Duration.ofMillis(500).toNanos();
+
     private final AcquireOperation.Context context;
     private final TimeSource time;
     private final PermitHints hints;
@@ -38,6 +42,7 @@ final class PermitScan {
     private final BitSet tried = new BitSet();
     private long sinceTick;
     private boolean passFailed;
+    private int busyResponses;
 
     /** Whether the call has met a holder or a waiter. Without that, a wait cannot end as busy (rule X1). */
     private boolean contended;
@@ -86,10 +91,13 @@ final class PermitScan {
         return true;
     }
 
-    /** Runs the rest of the pass, up to a grant or the deadline. A grant continues the time slice, if there is one. */
+    /**
+     * Continues the pass up to a grant, the deadline or the point at which the call should queue. A grant continues the
+     * time slice, if there is one.
+     */
     @Nullable
-    Lease finishPass(long deadline, @Nullable Slice slice) throws InterruptedException {
-        while (!tryEndPass()) {
+    Lease continuePass(long deadline, @Nullable Slice slice) throws InterruptedException {
+        while (!tryEndPass() && !shouldQueue()) {
             if (Deadlines.hasPassed(time, deadline)) {
                 if (failure == null && (limits.isShortWait() || !wasBusy())) {
                     failure = notTriedInTime();
@@ -103,6 +111,15 @@ final class PermitScan {
             }
         }
         return null;
+    }
+
+    /** If every caller scanned a large, full semaphore to the end, their requests would overload the servers. */
+    private boolean shouldQueue() {
+        return busyResponses >= TRIES_BEFORE_QUEUEING && hasTimeToQueue();
+    }
+
+    private boolean hasTimeToQueue() {
+        return !Deadlines.hasPassed(time, limits.waitDeadline() - TIME_TO_QUEUE);
     }
 
     @Nullable
@@ -130,6 +147,7 @@ final class PermitScan {
                 hints.recordGrant(number, slice);
             } else {
                 hints.recordBusy(number, tick);
+                busyResponses++;
                 contended = true;
             }
             return lease;
@@ -160,6 +178,7 @@ final class PermitScan {
         BitSet remaining = remaining();
         long needed = (remaining.cardinality() + TRIES_BEFORE_PROBING) * hints.requestNanos();
         if (passFailed
+                || hasTimeToQueue()
                 || Math.min(tried.cardinality(), remaining.cardinality()) < TRIES_BEFORE_PROBING
                 || !Deadlines.hasPassed(time, deadline - needed)) {
             return;

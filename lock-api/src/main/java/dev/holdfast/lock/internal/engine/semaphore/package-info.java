@@ -3,8 +3,8 @@
  * holders. Everything in this package merely decides who asks for which permit, and when (rule K2).
  *
  * <ol>
- *   <li>A new caller scans the permits, and takes the first free one.
- *   <li>If all are busy, the caller joins its client's {@code PermitWaiters}, and the client waits for the semaphore's
+ *   <li>A new caller scans the permits, and takes the first free one. With time to queue, it tries only a few.
+ *   <li>If it finds none, the caller joins its client's {@code PermitWaiters}, and the client waits for the semaphore's
  *       queue lock. Only the client with that lock polls the permits. It gives the lock up when it has got one.
  *   <li>A turn at the queue takes several round trips, which is too slow to keep many permits in use. The client may
  *       therefore reuse the permit for a time slice, without another turn.
