@@ -7,13 +7,16 @@ import dev.holdfast.lock.spi.support.Mutex;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs requests on a bounded number of background threads, each with one connection. Callers only wait for a result, so
@@ -26,13 +29,8 @@ final class JdbcWorkerPool {
     /** Each request takes an advisory lock, and the server reserves 64 locks per transaction by default. */
     private static final int MAX_BATCH = 50;
 
-    /**
-     * When a request is left to the running workers, which saves a commit and a connection.
-     *
-     * @param workers how many workers must be running
-     * @param limit how long the request waits for them, because their connections may be slow or silent
-     */
-    record Deferral(int workers, Duration limit) {}
+    /** How long a request waits for the previous batch with its key, whose connection may be silent. */
+    private static final long MAX_KEY_WAIT = Duration.ofMillis(500).toNanos();
 
     /** Database work that returns one result per input, in the same order. */
     interface Command<I, O> {
@@ -55,8 +53,8 @@ final class JdbcWorkerPool {
         private volatile boolean urgent;
         /** Requests that met a lock timeout share a batch only with each other, and run alone after the second. */
         private volatile int lockTimeouts;
-        /** For how many nanoseconds the request is left to the running workers, or 0. */
-        private volatile long deferredFor;
+        /** Keeps the request queued while a batch with the same key is in flight. */
+        private volatile @Nullable String key;
 
         private Request(Command<I, O> command, I input, boolean urgent, long deadline) {
             this.urgent = urgent;
@@ -75,6 +73,7 @@ final class JdbcWorkerPool {
     private final Mutex mutex = new Mutex();
     private final Set<Request<?, ?>> urgentQueue = new LinkedHashSet<>();
     private final Set<Request<?, ?>> normalQueue = new LinkedHashSet<>();
+    private final Set<String> keysInFlight = new HashSet<>();
     private int workers;
     private boolean closed;
 
@@ -107,25 +106,40 @@ final class JdbcWorkerPool {
         return requests;
     }
 
-    /** Queues a request for the next batch of a running worker if there are enough. The caller must {@link #await} it. */
-    <I, O> Request<I, O> submitDeferred(Command<I, O> command, I input, Deferral deferral, long deadline) {
+    /**
+     * Queues a request whose transaction would wait on the server for any other with the same key. One batch per key
+     * is in flight, and later requests share the next one. The caller must {@link #await} the request.
+     */
+    <I, O> Request<I, O> submitSerially(Command<I, O> command, I input, String key, long deadline) {
         Request<I, O> request = new Request<>(command, input, false, deadline);
-        if (mutex.get(() -> !closed && workers >= deferral.workers() && normalQueue.add(request))) {
-            request.deferredFor = deferral.limit().toNanos();
-        } else {
+        request.key = key;
+        if (!mutex.get(() -> !closed && hasWorkerFor(key) && normalQueue.add(request))) {
             enqueue(List.of(request));
         }
         return request;
     }
 
+    private boolean hasWorkerFor(String key) {
+        return keysInFlight.contains(key) || normalQueue.stream().anyMatch(queued -> key.equals(queued.key));
+    }
+
+    /** Sends the request on another connection if it is still queued after the limit, or after half of its time. */
+    private void limitKeyWait(Request<?, ?> request, String key) throws InterruptedException {
+        long now = time.nanoTime();
+        if (!time.await(request.result, now + Math.min(MAX_KEY_WAIT, (request.deadline - now) / 2))
+                && mutex.get(() -> normalQueue.contains(request))) {
+            request.key = null;
+            mutex.run(() -> keysInFlight.remove(key));
+            startWorkers(1);
+        }
+    }
+
     /** Waits for a result until the request's deadline. A request that has not been sent by then never is. */
     <O> O await(Request<?, O> request) throws BackendException, InterruptedException {
         try {
-            if (request.deferredFor > 0
-                    && !time.await(
-                            request.result, Deadlines.earlier(time.nanoTime() + request.deferredFor, request.deadline))
-                    && mutex.get(() -> normalQueue.contains(request))) {
-                startWorkers(1);
+            String key = request.key;
+            if (key != null) {
+                limitKeyWait(request, key);
             }
             if (!time.await(request.result, request.deadline)) {
                 active.forEach(PostgresSession::abortIfOverdue);
@@ -218,12 +232,21 @@ final class JdbcWorkerPool {
     private boolean hasWork() {
         mutex.lock();
         try {
-            boolean idle = (urgentQueue.isEmpty() && normalQueue.isEmpty()) || workers > maxWorkers();
+            boolean idle = (urgentQueue.isEmpty() && !hasReadyRequest()) || workers > maxWorkers();
             workers -= idle ? 1 : 0;
             return !idle;
         } finally {
             mutex.unlock();
         }
+    }
+
+    private boolean hasReadyRequest() {
+        return !normalQueue.isEmpty()
+                && (keysInFlight.isEmpty() || normalQueue.stream().anyMatch(this::isReady));
+    }
+
+    private boolean isReady(Request<?, ?> request) {
+        return !keysInFlight.contains(request.key);
     }
 
     /** Ends a worker that cannot continue, and fails the queued requests if no other worker can serve them. */
@@ -251,14 +274,18 @@ final class JdbcWorkerPool {
 
     /** Returns the action that reports the outcome. Throws if no connection is available. */
     private Runnable runNextBatch() throws SQLException {
+        Set<String> keys = new HashSet<>();
         // Requests stay queued while this worker connects, so that a worker with a connection can take them.
         PostgresSession session = PostgresSession.of(source, source.borrow(), time);
         try {
             active.add(session);
-            return run(session, mutex.get(this::takeBatch));
+            return run(session, mutex.get(() -> takeBatch(keys)));
         } finally {
             active.remove(session);
             session.close();
+            if (!keys.isEmpty()) {
+                mutex.run(() -> keysInFlight.removeAll(keys));
+            }
         }
     }
 
@@ -270,18 +297,21 @@ final class JdbcWorkerPool {
         return all;
     }
 
+    /** Removes the next batch from its queue, and adds its keys to {@code keys}. */
     @SuppressWarnings("unchecked") // Requests with the same command have the same type arguments.
-    private <I, O> List<Request<I, O>> takeBatch() {
+    private <I, O> List<Request<I, O>> takeBatch(Set<String> keys) {
         Set<Request<?, ?>> queue = urgentQueue.isEmpty() ? normalQueue : urgentQueue;
         List<Request<I, O>> batch = new ArrayList<>();
         for (Request<?, ?> next : queue) {
-            if (batch.isEmpty() || mayShareBatch(batch.get(0), next)) {
+            if (isReady(next) && (batch.isEmpty() || mayShareBatch(batch.get(0), next))) {
                 batch.add((Request<I, O>) next);
             }
             if (batch.size() == MAX_BATCH) {
                 break;
             }
         }
+        batch.stream().map(request -> request.key).filter(Objects::nonNull).forEach(keys::add);
+        keysInFlight.addAll(keys);
         batch.forEach(queue::remove);
         return batch;
     }
@@ -321,6 +351,8 @@ final class JdbcWorkerPool {
     private void retry(Request<?, ?> request) {
         int timeouts = request.lockTimeouts + 1;
         request.lockTimeouts = timeouts;
+        // The next transaction skips blocked inputs, so it waits for no other.
+        request.key = null;
         // A request that was blocked although it ran alone must not keep the workers from all other requests.
         if (timeouts > 2) {
             request.urgent = false;

@@ -86,7 +86,7 @@ final class LockFunction {
                 AND (SELECT true FROM holdfast_locks l WHERE l.namespace = request.namespace AND l.name = request.name
                     FOR NO KEY UPDATE SKIP LOCKED) IS NULL THEN true""";
 
-    /** Waits for the advisory locks, or a renewal might never get its turn among the requests for a popular lock. */
+    /** Waits for the advisory locks, because those of a popular lock pass from one waiter to the next and are never free. */
     private static final String AWAIT_NAME = """
             WHEN concat(pg_advisory_xact_lock_shared(1752132708, 1), pg_advisory_xact_lock(%s)) IS NULL THEN NULL
             """.formatted(NAME_KEY);
@@ -171,12 +171,24 @@ final class LockFunction {
     /** Returns one result per operation, in the same order. */
     List<Result> applyAll(PostgresSession session, List<Operation> operations, boolean skipBlocked)
             throws SQLException {
+        String waiting = operations.get(0).isRenewal() ? applySkippingRows : applyWaiting;
+        return runInNameOrder(session, operations, skipBlocked ? applySkippingAll : waiting);
+    }
+
+    /** Applies operations that were blocked before. They wait for their names again, but not for a locked row. */
+    List<Result> retryAll(PostgresSession session, List<Operation> operations, boolean skipBlocked)
+            throws SQLException {
+        return runInNameOrder(session, operations, skipBlocked ? applySkippingAll : applySkippingRows);
+    }
+
+    private List<Result> runInNameOrder(PostgresSession session, List<Operation> operations, String apply)
+            throws SQLException {
         // All clients lock names in the same order, so their batches cannot deadlock.
         List<Integer> order = IntStream.range(0, operations.size())
                 .boxed()
                 .sorted(Comparator.comparing(i -> operations.get(i).name()))
                 .toList();
-        List<Result> rows = run(session, order.stream().map(operations::get).toList(), skipBlocked);
+        List<Result> rows = run(session, order.stream().map(operations::get).toList(), apply);
         List<Result> results = new ArrayList<>(rows);
         for (int i = 0; i < order.size(); i++) {
             results.set(order.get(i), rows.get(i));
@@ -184,14 +196,13 @@ final class LockFunction {
         return results;
     }
 
-    private List<Result> run(PostgresSession session, List<Operation> batch, boolean skipBlocked) throws SQLException {
+    private List<Result> run(PostgresSession session, List<Operation> batch, String apply) throws SQLException {
         PostgresMonitor.Snapshot probed = monitor.snapshot();
         String namespace = settings.namespace();
         List<byte[]> queued = batch.stream()
                 .filter(each -> QUEUE_OPERATIONS.contains(each.type()))
                 .map(Operation::nameBytes)
                 .toList();
-        String apply = skipBlocked ? applySkippingAll : batch.get(0).isRenewal() ? applySkippingRows : applyWaiting;
         Replication replication = probed.probe().replication();
         List<String> replicated =
                 settings.assumes(PostgresSettings.Assumption.LOSSLESS_FAILOVER) && !replication.sharedStorage()

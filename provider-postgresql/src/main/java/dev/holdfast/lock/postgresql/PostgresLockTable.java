@@ -1,7 +1,6 @@
 package dev.holdfast.lock.postgresql;
 
 import dev.holdfast.lock.LockStatus;
-import dev.holdfast.lock.postgresql.JdbcWorkerPool.Deferral;
 import dev.holdfast.lock.postgresql.LockFunction.Operation;
 import dev.holdfast.lock.postgresql.LockFunction.Result;
 import dev.holdfast.lock.spi.BackendException;
@@ -18,7 +17,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -26,12 +24,6 @@ import java.util.stream.Stream;
 /** Reads the lock table, and queues operations on it for {@link LockFunction}. This class is thread-safe. */
 final class PostgresLockTable {
     private static final Backoff WHILE_BLOCKED = new Backoff(Duration.ofMillis(5), Duration.ofMillis(100));
-
-    /** A transaction costs the server far more than an operation, so a busy client prefers a short wait for a batch. */
-    private static final Deferral WHILE_BUSY = new Deferral(2, Duration.ofMillis(5));
-
-    /** The server commits one transaction per lock at a time, so readers gain more from a batch than from connections. */
-    private static final Deferral BEHIND_A_READER = new Deferral(1, Duration.ofMillis(25));
 
     /** Selects the live readers of the lock {@code l}, whose rows {@code schema.sql} describes. */
     private static final String READERS = """
@@ -56,12 +48,9 @@ final class PostgresLockTable {
 
     /** The commands of one function. Requests are batched if they share a command. */
     private record Commands(
-            JdbcWorkerPool.Command<Operation, Result> apply,
-            JdbcWorkerPool.Command<Operation, Result> applyUnlessBlocked) {
+            JdbcWorkerPool.Command<Operation, Result> apply, JdbcWorkerPool.Command<Operation, Result> retry) {
         static Commands of(LockFunction function) {
-            return new Commands(
-                    function::applyAll,
-                    (session, operations, skipBlocked) -> function.applyAll(session, operations, true));
+            return new Commands(function::applyAll, function::retryAll);
         }
     }
 
@@ -72,8 +61,6 @@ final class PostgresLockTable {
     private final Commands exclusive;
     /** Has batches of its own, so that exclusive locks never fail because this function is missing. */
     private final Commands shared;
-    /** The latest request of a reader for each lock, until that request ends. */
-    private final Map<String, JdbcWorkerPool.Request<Operation, Result>> latestOfReaders = new ConcurrentHashMap<>();
 
     PostgresLockTable(JdbcWorkerPool workers, PostgresMonitor monitor, PostgresSettings settings, TimeSource time) {
         this.workers = workers;
@@ -100,9 +87,7 @@ final class PostgresLockTable {
         boolean probed = false;
         int blocked = 0;
         while (true) {
-            JdbcWorkerPool.Request<Operation, Result> request = operation.isRenewal() || blocked > 0
-                    ? submit(operation, blocked > 0, deadline)
-                    : submitDeferred(operation, deadline);
+            JdbcWorkerPool.Request<Operation, Result> request = send(operation, blocked > 0, deadline);
             Result result;
             try {
                 onSubmit.accept(request.result);
@@ -112,8 +97,6 @@ final class PostgresLockTable {
                     throw e;
                 }
                 result = Result.OUTDATED_PROBE;
-            } finally {
-                latestOfReaders.remove(operation.name(), request);
             }
             if (result.status() == Result.Status.OUTDATED_PROBE) {
                 monitor.refresh(deadline);
@@ -124,14 +107,18 @@ final class PostgresLockTable {
         }
     }
 
-    private JdbcWorkerPool.Request<Operation, Result> submitDeferred(Operation operation, long deadline) {
-        if (!operation.shared()) {
-            return workers.submitDeferred(exclusive.apply(), operation, WHILE_BUSY, deadline);
-        }
-        Deferral deferral = latestOfReaders.containsKey(operation.name()) ? BEHIND_A_READER : WHILE_BUSY;
-        var request = workers.submitDeferred(shared.apply(), operation, deferral, deadline);
-        latestOfReaders.put(operation.name(), request);
-        return request;
+    private JdbcWorkerPool.Request<Operation, Result> send(Operation operation, boolean wasBlocked, long deadline) {
+        Commands commands = commandsFor(operation);
+        var command = wasBlocked ? commands.retry() : commands.apply();
+        // The server commits one transaction per lock at a time, so a second connection would only lengthen its queue.
+        return operation.shared() && !operation.isRenewal()
+                ? workers.submitSerially(command, operation, operation.name(), deadline)
+                : workers.submitAll(command, List.of(operation), operation.isRenewal(), deadline)
+                        .get(0);
+    }
+
+    private Commands commandsFor(Operation operation) {
+        return operation.shared() ? shared : exclusive;
     }
 
     /** Waits before the next try, and returns false if there is no time for one. */
@@ -154,15 +141,9 @@ final class PostgresLockTable {
 
     /** Queues an operation without blocking, and does not repeat it. */
     CompletableFuture<?> submit(Operation operation, long deadline) {
-        return submit(operation, false, deadline).result;
-    }
-
-    private JdbcWorkerPool.Request<Operation, Result> submit(Operation operation, boolean skipBlocked, long deadline) {
-        Commands commands = operation.shared() ? shared : exclusive;
-        JdbcWorkerPool.Command<Operation, Result> command =
-                skipBlocked ? commands.applyUnlessBlocked() : commands.apply();
-        return workers.submitAll(command, List.of(operation), operation.isRenewal(), deadline)
-                .get(0);
+        return workers.submitAll(commandsFor(operation).apply(), List.of(operation), operation.isRenewal(), deadline)
+                .get(0)
+                .result;
     }
 
     /** Renews leases ahead of other operations. Repeats none, so that a blocked one cannot delay the other results. */

@@ -35,7 +35,7 @@ class PostgresSharedIT extends SchemaPerTest {
     private static final Duration LEASE = Duration.ofMinutes(5);
     private static final String ROWS = "SELECT count(*) FROM holdfast_locks";
 
-    private record Reader(String name, String id, Duration lease, boolean mayQueue) implements AcquireAttempt {
+    record Reader(String name, String id, Duration lease, boolean mayQueue) implements AcquireAttempt {
         Reader(String id) {
             this("x", id, LEASE, true);
         }
