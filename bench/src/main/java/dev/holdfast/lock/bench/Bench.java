@@ -143,7 +143,10 @@ public final class Bench {
                             deployment.clients(peer, workload),
                             deployment.stats(),
                             round == 0
-                                    ? duration.multipliedBy(workload == workloads.get(0) ? 20 : 2)
+                                    ? duration.multipliedBy(
+                                            workload == workloads.get(0)
+                                                    ? deployment.suite().warmUpRuns()
+                                                    : 2)
                                     : workload.runLength(duration));
                     results.addViolations(run.violations());
                     if (round > 0) {

@@ -128,4 +128,10 @@ final class EtcdSuite implements Suite {
             }
         };
     }
+
+    /** The JIT compiler needs this long for gRPC and Netty, and takes almost half of the CPU time meanwhile. */
+    @Override
+    public int warmUpRuns() {
+        return 50;
+    }
 }

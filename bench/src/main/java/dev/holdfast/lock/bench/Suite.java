@@ -22,6 +22,11 @@ interface Suite {
     /** Prepares running servers for the benchmark and connects to their statistics. */
     ServerStats prepare(LockOptions servers) throws Exception;
 
+    /** Returns the length of each library's first warm-up, as a number of measured runs. */
+    default int warmUpRuns() {
+        return 20;
+    }
+
     /** Returns Holdfast with default settings. */
     Peer holdfast();
 

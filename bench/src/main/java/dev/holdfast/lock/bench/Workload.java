@@ -74,7 +74,12 @@ enum Workload {
 
     /** Returns the length of a measured run. Long holds and rare writes need a longer run to yield enough grants. */
     Duration runLength(Duration standard) {
-        return this == PERMITS || this == READS || this == GROUP ? standard.multipliedBy(4) : standard;
+        return switch (this) {
+            // Holdfast's time slices must end within the run, or the run would not include the queue.
+            case PERMITS -> standard.multipliedBy(8);
+            case READS, GROUP -> standard.multipliedBy(4);
+            default -> standard;
+        };
     }
 
     /**
