@@ -163,7 +163,7 @@ public final class LockRequest {
      * and permit {@code i} is the lock {@code NAME#permit-i}. No count is stored: callers that disagree get at most the
      * largest count in use.
      *
-     * <p>A caller takes a free permit at once. If it finds none, its client queues at the lock {@code NAME#queue}. A
+     * <p>A new caller looks for a free permit. If it finds none, its client queues at the lock {@code NAME#queue}. A
      * client may reuse a permit for a time slice of at most 4.5 s before it gives way to other clients. A fencing token
      * orders only the holders of one {@linkplain Lease#permit() permit}.
      *

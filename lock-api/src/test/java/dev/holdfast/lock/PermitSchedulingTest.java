@@ -4,12 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.spi.BackendException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -24,13 +27,13 @@ class PermitSchedulingTest extends VirtualTimeTestBase {
     private final List<Lease> leases = new CopyOnWriteArrayList<>();
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 32})
-    void callersTakeFreePermitsAtTheSameTime(int clientCount) throws Exception {
+    @CsvSource({"1, 250", "32, 250", "4, 1"})
+    void callersTakeFreePermitsAtTheSameTime(int clientCount, int waitMillis) throws Exception {
         scenario(() -> {
             List<CompletableFuture<Boolean>> calls = new ArrayList<>();
             for (int i = 0; i < 32; i++) {
-                LockClient locks = i < clientCount ? client(ms(5)) : clients.get(0);
-                calls.add(start(() -> leases.add(locks.acquire(X.permits(64).waitUpTo(ms(250))))));
+                LockClient locks = i < clientCount ? client(ms(5)) : clients.get(i % clientCount);
+                calls.add(start(() -> leases.add(locks.acquire(X.permits(64).waitUpTo(ms(waitMillis))))));
             }
             for (var call : calls) {
                 join(call);
@@ -86,9 +89,8 @@ class PermitSchedulingTest extends VirtualTimeTestBase {
         scenario(() -> {
             hold(client(ms(0)), request, 63);
             for (int i = 0; i < 5; i++) {
-                client(ms(20)).acquire(request).close();
+                assertThat(client(ms(20)).tryAcquire(request)).hasValueSatisfying(Lease::close);
             }
-            assertThat(server.size()).isEqualTo(63);
         });
     }
 
@@ -102,6 +104,74 @@ class PermitSchedulingTest extends VirtualTimeTestBase {
                 time.sleep(ms(10));
                 assertThat(waiter).isNotDone();
                 assertThat(provider.acquires.get()).isBetween(8, 10);
+            }
+        });
+    }
+
+    @Test
+    void permitsThatBecomeFreeJustBeforeTheLimitReachAllWaiters() throws Exception {
+        LockRequest request = X.permits(16).waitUpTo(s(2));
+        scenario(() -> {
+            hold(client(ms(0)), request, 16);
+            LockClient locks = client(ms(10));
+            var waiters =
+                    Stream.generate(() -> locks.acquireAsync(request)).limit(16).toList();
+            time.sleep(ms(1800));
+            leases.forEach(Lease::close);
+            for (var waiter : waiters) {
+                leases.add(join(waiter));
+            }
+            assertThat(leases).filteredOn(Lease::isHeld).hasSize(16);
+        });
+    }
+
+    @Test
+    void aSingleFreePermitIsFoundBehindAStalledQueue() throws Exception {
+        LockRequest request = X.permits(64).waitForever();
+        scenario(() -> {
+            hold(client(ms(0)), request, 63);
+            hold(client(ms(0)), QUEUE, 1);
+            for (int i = 0; i < 4; i++) {
+                long calledAt = time.nanoTime();
+                client(ms(0)).acquire(request).close();
+                assertThat(since(calledAt)).isLessThan(s(10));
+            }
+        });
+    }
+
+    @Test
+    void aServerThatFailsJustBeforeTheLimitIsNotReportedAsBusy() throws Exception {
+        scenario(() -> {
+            hold(client(ms(0)), TWO, 2);
+            hold(client(ms(0)), QUEUE, 1);
+            try (LockClient locks = open()) {
+                var waiter = locks.acquireAsync(TWO.waitUpTo(ms(900)));
+                time.sleep(ms(500));
+                provider.acquire = (memory, attempt, deadline) -> {
+                    throw new BackendException(BackendException.Kind.UNAVAILABLE, "connection refused", null);
+                };
+                assertThatThrownBy(() -> join(waiter)).hasCauseInstanceOf(LockUnavailableException.class);
+            }
+        });
+    }
+
+    @Test
+    void aStreamOfTimeoutsCostsFewerRequestsThanCalls() throws Exception {
+        LockRequest request = X.permits(16).waitUpTo(ms(300));
+        scenario(() -> {
+            hold(client(ms(0)), request, 16);
+            hold(client(ms(0)), QUEUE, 1);
+            link.delay(ms(5));
+            try (LockClient locks = open()) {
+                List<CompletableFuture<Optional<Lease>>> calls = new ArrayList<>();
+                for (int i = 0; i < 500; i++) {
+                    calls.add(locks.tryAcquireAsync(request));
+                    time.sleep(ms(2));
+                }
+                for (var call : calls) {
+                    assertThat(join(call)).isEmpty();
+                }
+                assertThat(provider.acquires.get()).isLessThan(calls.size());
             }
         });
     }

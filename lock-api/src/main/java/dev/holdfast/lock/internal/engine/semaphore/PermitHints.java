@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.engine.semaphore;
 
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
+import dev.holdfast.lock.internal.engine.request.RetryPolicy;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import dev.holdfast.lock.spi.support.Mutex;
@@ -62,6 +63,7 @@ final class PermitHints {
     private volatile long requestNanos;
     private volatile long yieldUntil;
     private volatile long contendedUntil;
+    private volatile long busyUntil;
 
     PermitHints(EngineConfig config, int count) {
         time = config.time();
@@ -71,6 +73,11 @@ final class PermitHints {
         Collections.shuffle(shuffled, ThreadLocalRandom.current());
         yieldUntil = time.nanoTime();
         contendedUntil = yieldUntil;
+        busyUntil = yieldUntil;
+    }
+
+    int permitCount() {
+        return permits.size();
     }
 
     long tick() {
@@ -132,6 +139,15 @@ final class PermitHints {
     void recordBusy(int number, long sentTick) {
         Permit permit = permits.get(number);
         mutex.run(() -> permit.busyTick = Math.max(permit.busyTick, sentTick));
+    }
+
+    void recordBusyResponse() {
+        busyUntil = time.nanoTime() + RetryPolicy.POLL_INTERVAL + requestNanos;
+    }
+
+    /** Returns whether a request has found a permit busy so recently that another try is unlikely to succeed. */
+    boolean hasJustMetHolder() {
+        return isContended() && !Deadlines.hasPassed(time, busyUntil);
     }
 
     void recordFailure(int number) {

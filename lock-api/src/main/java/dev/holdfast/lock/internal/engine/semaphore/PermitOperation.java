@@ -32,7 +32,7 @@ public final class PermitOperation implements Operation {
         POLL,
         /** Checks whether the queue has stalled. */
         WATCH,
-        /** Tries the permits that the call has never seen busy, so that a wait is not worse than none. */
+        /** Tries the permits once more when the wait is over, so that a wait is not worse than none. */
         LAST_SCAN,
         DONE
     }
@@ -48,7 +48,6 @@ public final class PermitOperation implements Operation {
     private final RetryPolicy limits;
     private final PermitRequests requests;
     private final PermitScan scan;
-    private final long firstTick;
 
     private State state = State.FIRST_SCAN;
     private @Nullable Slice reusable;
@@ -70,9 +69,8 @@ public final class PermitOperation implements Operation {
         hints = shared.hints();
         waiters = shared.waiters();
         requests = new PermitRequests(context, semaphores, hints, caller);
-        scan = new PermitScan(context, hints, requests, limits, caller.request());
-        firstTick = hints.tick();
-        scan.beginPass(firstTick);
+        scan = new PermitScan(
+                context, hints, requests, limits, caller.request(), () -> !limits.mayWait() || waiters.isFirst(member));
         if (limits.mayWait() && !waiters.add(member)) {
             scan.recordWaitersAhead();
             state = State.WAIT;
@@ -98,7 +96,7 @@ public final class PermitOperation implements Operation {
             case REUSE -> reuse(Objects.requireNonNull(reusable));
             case POLL -> poll();
             case WATCH -> watch();
-            default -> endWith(scan.continuePass(scanDeadline(), null));
+            default -> endWith(scan.continuePass(null));
         };
         return null;
     }
@@ -106,7 +104,7 @@ public final class PermitOperation implements Operation {
     private State firstScan() throws InterruptedException {
         Slice slice = hints.pickReusable();
         if (slice != null) {
-            lease = scan.tryPermit(slice.permit(), scanDeadline(), slice);
+            lease = scan.tryPermit(slice.permit(), slice);
         } else if (limits.mayWait()
                 && hints.hasJustReleased()
                 && shared.watch().someoneWaits(requests, limits.waitDeadline() + RetryPolicy.GRACE)) {
@@ -114,7 +112,7 @@ public final class PermitOperation implements Operation {
             return State.WAIT;
         }
         if (lease == null) {
-            lease = scan.continuePass(scanDeadline(), slice);
+            lease = scan.continuePass(slice);
         }
         return lease != null || Deadlines.hasPassed(time, limits.waitDeadline()) ? endWith(lease) : State.WAIT;
     }
@@ -128,9 +126,9 @@ public final class PermitOperation implements Operation {
             caller.events().contended();
         }
         if (Deadlines.hasPassed(time, limits.waitDeadline())) {
-            // Old responses cannot tell a full semaphore from an outage (rule X1).
-            scan.beginPass(scan.wasBusy() ? firstTick : hints.tick());
-            state = scan.tryEndPass() ? State.DONE : State.LAST_SCAN;
+            // Earlier responses show neither a recent release nor an outage (rule X1).
+            scan.beginPass(hints.tick());
+            state = State.LAST_SCAN;
             return null;
         }
         long until = waiters.isFirst(member) ? chooseAsFirst() : limits.waitDeadline();
@@ -162,13 +160,13 @@ public final class PermitOperation implements Operation {
     }
 
     private State reuse(Slice slice) throws InterruptedException {
-        lease = scan.tryPermit(slice.permit(), scanDeadline(), slice);
+        lease = scan.tryPermit(slice.permit(), slice);
         return lease != null ? State.DONE : State.WAIT;
     }
 
     /** Sends only one request, so that a permit which the client releases meanwhile is not left idle. */
     private State poll() throws InterruptedException {
-        lease = scan.tryNext(scanDeadline(), null);
+        lease = scan.tryNext(null);
         if (lease != null) {
             if (hasTurn) {
                 waiters.endTurn();
@@ -188,11 +186,6 @@ public final class PermitOperation implements Operation {
     private State watch() throws InterruptedException {
         shared.watch().check(requests, limits.waitDeadline() + RetryPolicy.GRACE);
         return State.WAIT;
-    }
-
-    /** A scan counts as a call's first request (rule W1), and may use most of the time that rule W2 allows. */
-    private long scanDeadline() {
-        return Deadlines.later(limits.firstResponseDeadline(), limits.waitDeadline() + Deadlines.QUEUE_GRACE_NANOS);
     }
 
     private State endWith(@Nullable Lease granted) {

@@ -22,12 +22,6 @@ final class PermitRequests {
     /** A polling client that dies keeps the queue lock for this long, unless a session keeps it longer. */
     private static final Duration QUEUE_LEASE = Duration.ofSeconds(3);
 
-    enum Probe {
-        FREE,
-        BUSY,
-        FAILED
-    }
-
     private final AcquireOperation.Context context;
     private final TimeSource time;
     private final Semaphores semaphores;
@@ -59,20 +53,19 @@ final class PermitRequests {
         return send(new Caller(permitLock(number), null, caller.thread(), caller.events(), afterHold), deadline);
     }
 
-    /** Requests a lock unseen by listeners, and releases it at once. */
-    Probe probe(RequestSpec lock, long deadline) throws InterruptedException {
+    /** Requests the queue lock unseen by listeners and releases it at once, for a backend that cannot inspect it. */
+    boolean isQueueLockBusy(long deadline) throws InterruptedException {
+        Caller silent =
+                new Caller(queueLock(), null, null, context.client().listeners().silentCall(), null);
         try {
-            Lease lease = send(
-                    new Caller(lock, null, null, context.client().listeners().silentCall(), null), deadline);
-            if (lease == null) {
-                return Probe.BUSY;
+            Lease lease = send(silent, deadline);
+            if (lease != null) {
+                semaphores.engine().handleOf(lease).rollBackInBackground();
             }
-            semaphores.engine().handleOf(lease).withhold();
-            time.await(lease.releaseAsync(), deadline);
-            return Probe.FREE;
+            return lease == null;
         } catch (LockException e) {
-            // The caller's own request reports the cause.
-            return Probe.FAILED;
+            // The request for a permit reports the cause.
+            return false;
         }
     }
 

@@ -2,6 +2,7 @@ package dev.holdfast.lock.internal.engine.semaphore;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
+import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.acquire.AcquireOperation;
@@ -13,9 +14,12 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,10 +30,11 @@ final class PermitScan {
     /** The tick for a pass that skips no permit. */
     static final long ALL = Long.MAX_VALUE;
 
-    /** Probes take free permits from other callers for a moment, so they begin only when most seem to be busy. */
-    private static final int TRIES_BEFORE_PROBING = 4;
+    /** Inspections save time only if most permits are busy. */
+    private static final int TRIES_BEFORE_INSPECTING = 4;
 
-    private static final int TRIES_BEFORE_QUEUEING = 8;
+    private static final int TRIES_PER_PASS = 8;
+
     private static final long TIME_TO_QUEUE = Duration.ofMillis(500).toNanos();
 
     private final AcquireOperation.Context context;
@@ -38,8 +43,13 @@ final class PermitScan {
     private final PermitRequests requests;
     private final RetryPolicy limits;
     private final RequestSpec request;
+    /** Whether the call has no earlier call of its client to defer to. */
+    private final BooleanSupplier isFirstCall;
+
+    private final long firstTick;
 
     private final BitSet tried = new BitSet();
+    private final BitSet inspected = new BitSet();
     private long sinceTick;
     private boolean passFailed;
     private int busyResponses;
@@ -54,13 +64,17 @@ final class PermitScan {
             PermitHints hints,
             PermitRequests requests,
             RetryPolicy limits,
-            RequestSpec request) {
+            RequestSpec request,
+            BooleanSupplier isFirstCall) {
         this.context = context;
         this.time = context.config().time();
         this.hints = hints;
         this.requests = requests;
         this.limits = limits;
         this.request = request;
+        this.isFirstCall = isFirstCall;
+        firstTick = hints.tick();
+        sinceTick = firstTick;
     }
 
     /** Begins a pass over the permits that were not busy after the tick. */
@@ -68,6 +82,7 @@ final class PermitScan {
         tried.clear();
         sinceTick = tick;
         passFailed = false;
+        busyResponses = 0;
     }
 
     private BitSet remaining() {
@@ -91,21 +106,22 @@ final class PermitScan {
         return true;
     }
 
-    /**
-     * Continues the pass up to a grant, the deadline or the point at which the call should queue. A grant continues the
-     * time slice, if there is one.
-     */
+    /** Continues the pass until it has a grant or has tried enough. A grant continues the time slice, if there is one. */
     @Nullable
-    Lease continuePass(long deadline, @Nullable Slice slice) throws InterruptedException {
-        while (!tryEndPass() && !shouldQueue()) {
-            if (Deadlines.hasPassed(time, deadline)) {
-                if (failure == null && (limits.isShortWait() || !wasBusy())) {
+    Lease continuePass(@Nullable Slice slice) throws InterruptedException {
+        while (!tryEndPass()) {
+            if (hasTriedEnough()) {
+                failure = passFailed ? failure : null;
+                return null;
+            }
+            if (Deadlines.hasPassed(time, deadline())) {
+                if (failure == null && (hasOperationTimeout() || !wasBusy())) {
                     failure = notTriedInTime();
                 }
                 return null;
             }
-            probeIfLate(deadline);
-            Lease lease = tryNext(deadline, slice);
+            inspectIfLate();
+            Lease lease = tryNext(slice);
             if (lease != null) {
                 return lease;
             }
@@ -113,9 +129,28 @@ final class PermitScan {
         return null;
     }
 
-    /** If every caller scanned a large, full semaphore to the end, their requests would overload the servers. */
-    private boolean shouldQueue() {
-        return busyResponses >= TRIES_BEFORE_QUEUEING && hasTimeToQueue();
+    /** If every call scanned a large, full semaphore to the end, the requests would overload the servers. */
+    private boolean hasTriedEnough() {
+        if (!isFirstCall.getAsBoolean()) {
+            boolean firstPass = sinceTick == firstTick;
+            return firstPass ? busyResponses >= TRIES_PER_PASS : contended && hints.hasJustMetHolder();
+        }
+        return busyResponses >= TRIES_PER_PASS && (hasTimeToQueue() || unseen().isEmpty());
+    }
+
+    /** Returns the permits that a call without a wait might have got, because the client has not found them busy since. */
+    private BitSet unseen() {
+        return hints.notBusySince(firstTick);
+    }
+
+    /** Returns whether the scan still counts as the first request of a short wait (rule W1). */
+    private boolean hasOperationTimeout() {
+        return limits.isShortWait() && !unseen().isEmpty();
+    }
+
+    private long deadline() {
+        long afterWait = limits.waitDeadline() + Deadlines.QUEUE_GRACE_NANOS;
+        return hasOperationTimeout() ? Deadlines.later(afterWait, limits.firstResponseDeadline()) : afterWait;
     }
 
     private boolean hasTimeToQueue() {
@@ -123,13 +158,14 @@ final class PermitScan {
     }
 
     @Nullable
-    Lease tryNext(long deadline, @Nullable Slice slice) throws InterruptedException {
+    Lease tryNext(@Nullable Slice slice) throws InterruptedException {
         BitSet remaining = remaining();
-        return remaining.isEmpty() ? null : tryPermit(hints.pick(remaining::get), deadline, slice);
+        return remaining.isEmpty() ? null : tryPermit(hints.pick(remaining::get), slice);
     }
 
     @Nullable
-    Lease tryPermit(int number, long deadline, @Nullable Slice slice) throws InterruptedException {
+    Lease tryPermit(int number, @Nullable Slice slice) throws InterruptedException {
+        long deadline = deadline();
         if (Deadlines.hasPassed(time, deadline)) {
             return null;
         }
@@ -147,6 +183,7 @@ final class PermitScan {
                 hints.recordGrant(number, slice);
             } else {
                 hints.recordBusy(number, tick);
+                hints.recordBusyResponse();
                 busyResponses++;
                 contended = true;
             }
@@ -157,9 +194,11 @@ final class PermitScan {
             }
             passFailed = true;
             // A request that the end of the wait cut short says little about the servers.
-            boolean cutShort = Deadlines.hasPassed(time, deadline) && !limits.isShortWait();
+            boolean cutShort = Deadlines.hasPassed(time, deadline) && !hasOperationTimeout();
             if (!cutShort || (failure == null && !wasBusy())) {
                 failure = e;
+            }
+            if (!cutShort) {
                 hints.recordFailure(number);
             }
             return null;
@@ -173,34 +212,40 @@ final class PermitScan {
                 || context.client().views().staleHolder(name, false) != null;
     }
 
-    /** Probes a growing number of permits concurrently, if trying them in turn would miss the deadline. */
-    private void probeIfLate(long deadline) throws InterruptedException {
-        BitSet remaining = remaining();
-        long needed = (remaining.cardinality() + TRIES_BEFORE_PROBING) * hints.requestNanos();
-        if (passFailed
-                || hasTimeToQueue()
-                || Math.min(tried.cardinality(), remaining.cardinality()) < TRIES_BEFORE_PROBING
-                || !Deadlines.hasPassed(time, deadline - needed)) {
+    /** Inspects a growing number of permits concurrently, if trying them in turn would miss the deadline. */
+    private void inspectIfLate() throws InterruptedException {
+        if (passFailed || busyResponses < TRIES_BEFORE_INSPECTING || hasTimeToQueue() || !isFirstCall.getAsBoolean()) {
             return;
         }
-        CompletableFuture<?>[] probes = remaining.stream()
-                .filter(number -> !context.client()
-                        .table()
-                        .hasLocalConflict(requests.permitLock(number).name(), false))
-                .limit(3L * (request.permits() - remaining.cardinality()))
-                .mapToObj(number -> CompletableFuture.runAsync(
-                        () -> probe(number, deadline), context.client().pools().threads))
-                .toArray(CompletableFuture<?>[]::new);
-        time.await(CompletableFuture.allOf(probes), deadline);
+        long deadline = deadline();
+        BitSet candidates = unseen();
+        candidates.andNot(inspected);
+        long needed = (candidates.cardinality() + TRIES_BEFORE_INSPECTING) * hints.requestNanos();
+        if (Deadlines.hasPassed(time, deadline - needed)) {
+            List<CompletableFuture<?>> inspections = new ArrayList<>();
+            candidates.stream()
+                    .limit(3L * (request.permits() - candidates.cardinality()))
+                    .forEach(number -> {
+                        inspected.set(number);
+                        inspections.add(CompletableFuture.runAsync(
+                                () -> inspect(number, deadline),
+                                context.client().pools().inspections));
+                    });
+            time.await(CompletableFuture.allOf(inspections.toArray(CompletableFuture<?>[]::new)), deadline);
+        }
     }
 
-    private void probe(int number, long deadline) {
+    private void inspect(int number, long deadline) {
+        if (Deadlines.hasPassed(time, deadline) || !unseen().get(number)) {
+            return;
+        }
         long tick = hints.tick();
         try {
-            switch (requests.probe(requests.permitLock(number), deadline)) {
-                case FREE -> hints.recordFree(number);
-                case BUSY -> hints.recordBusy(number, tick);
-                case FAILED -> {}
+            LockStatus status = requests.inspect(requests.permitLock(number), deadline);
+            if (status != null && status.holder().isPresent()) {
+                hints.recordBusy(number, tick);
+            } else if (status != null) {
+                hints.recordFree(number);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -2,6 +2,7 @@ package dev.holdfast.lock.internal.engine.semaphore;
 
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class QueueWatch {
     private static final long INTERVAL = Duration.ofSeconds(1).toNanos();
     private static final int SIGHTINGS_OF_A_STALL = 3;
+    private static final int PERMITS_PER_CHECK = 8;
 
     /** A holder of the queue lock that has left a permit free at consecutive inspections. */
     private record Suspect(String holder, int permit, int sightings) {
@@ -27,6 +29,7 @@ final class QueueWatch {
     private final TimeSource time;
     private final PermitHints hints;
     private volatile @Nullable Suspect suspect;
+    private volatile String lastHolder = "";
     private volatile long dueAt;
 
     QueueWatch(TimeSource time, PermitHints hints) {
@@ -39,7 +42,7 @@ final class QueueWatch {
     boolean someoneWaits(PermitRequests requests, long deadline) throws InterruptedException {
         LockStatus queue = requests.inspect(requests.queueLock(), deadline);
         if (queue == null) {
-            return requests.probe(requests.queueLock(), deadline) == PermitRequests.Probe.BUSY;
+            return requests.isQueueLockBusy(deadline);
         }
         forgetUnlessHolder(queue);
         return !hasStalled()
@@ -57,22 +60,39 @@ final class QueueWatch {
         return dueAt;
     }
 
-    /** Inspects only one permit, so a stall is found the sooner, the more permits it wastes. */
+    /** Inspects only a few permits, so a stall is found the sooner, the more permits it wastes. */
     void check(PermitRequests requests, long deadline) throws InterruptedException {
         dueAt = time.nanoTime() + INTERVAL;
-        Suspect earlier = suspect;
-        int permit = earlier != null ? earlier.permit() : hints.pick(any -> true);
-        LockStatus queue = hasStalled() || isFree(requests.inspect(requests.permitLock(permit), deadline))
-                ? requests.inspect(requests.queueLock(), deadline)
-                : null;
+        LockStatus queue = requests.inspect(requests.queueLock(), deadline);
         if (queue == null || isFree(queue)) {
             suspect = null;
             return;
         }
         String holder = queue.holder().orElseThrow().id();
-        int sightings = earlier != null && earlier.holder().equals(holder) ? earlier.sightings() + 1 : 1;
-        suspect = new Suspect(holder, permit, sightings);
-        dueAt = time.nanoTime() + hints.pollNanos();
+        forgetUnlessHolder(queue);
+        Suspect earlier = suspect;
+        if (earlier == null) {
+            suspect = findFreePermit(requests, holder, deadline);
+        } else if (!earlier.hasStalled()) {
+            boolean stillFree = isFree(requests.inspect(requests.permitLock(earlier.permit()), deadline));
+            suspect = stillFree ? new Suspect(holder, earlier.permit(), earlier.sightings() + 1) : null;
+        }
+        lastHolder = holder;
+        if (suspect != null) {
+            dueAt = time.nanoTime() + hints.pollNanos();
+        }
+    }
+
+    private @Nullable Suspect findFreePermit(PermitRequests requests, String holder, long deadline)
+            throws InterruptedException {
+        int count = holder.equals(lastHolder) ? Math.min(hints.permitCount(), PERMITS_PER_CHECK) : 1;
+        for (int i = 0; i < count && !Deadlines.hasPassed(time, deadline); i++) {
+            int permit = hints.pick(any -> true);
+            if (isFree(requests.inspect(requests.permitLock(permit), deadline))) {
+                return new Suspect(holder, permit, 1);
+            }
+        }
+        return null;
     }
 
     private void forgetUnlessHolder(LockStatus queue) {

@@ -32,6 +32,8 @@ public final class AsyncPools {
     public final BoundedExecutor requests;
     /** Separate, so that hanging acquire requests cannot delay a release. */
     public final BoundedExecutor releases;
+    /** Inspects the permits of a semaphore for a scan, which may itself occupy a request thread. */
+    public final BoundedExecutor inspections;
 
     /** The number of calls in {@link #connecting}. Confined to the dispatcher. */
     private int connectingCalls;
@@ -49,6 +51,7 @@ public final class AsyncPools {
         connecting = new BoundedExecutor(threads, 1);
         requests = new BoundedExecutor(threads, REQUEST_THREADS);
         releases = new BoundedExecutor(threads, REQUEST_THREADS);
+        inspections = new BoundedExecutor(threads, REQUEST_THREADS);
         callbacks = new BoundedExecutor(threads, CALLBACK_THREADS);
     }
 
