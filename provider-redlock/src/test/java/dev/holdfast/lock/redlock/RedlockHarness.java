@@ -142,6 +142,12 @@ final class RedlockHarness implements Harness {
         return aged;
     }
 
+    /** The nodes are equal, so one partition trial is enough. */
+    @Override
+    public ServerNode leader() {
+        return aged.get(0);
+    }
+
     @Override
     public void wipe() {
         onEachNode(Jedis::flushAll);

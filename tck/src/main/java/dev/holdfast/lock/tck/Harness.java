@@ -127,7 +127,10 @@ public interface Harness extends AutoCloseable {
         return List.of();
     }
 
-    /** Returns the current leader among {@link #nodes()}, or any node if there is no leader. */
+    /**
+     * Returns the current leader among {@link #nodes()}, or any node if there is no leader. Without an override, the TCK
+     * repeats its partition trial until each node has been isolated.
+     */
     default ServerNode leader() throws Exception {
         return nodes().isEmpty() ? new WholeServer(this, clock().delegate()) : nodes().get(0);
     }

@@ -8,7 +8,9 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
+import dev.holdfast.lock.tck.MemoryHarness;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
@@ -17,6 +19,9 @@ import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.kill.StaleLeaderCluster.Unreplicated;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,6 +46,7 @@ class ReplicatedStoreVerdictTest {
         "RENEWAL, 500, EXCLUSION",
         "SHARED_RENEWAL, 2000, EXCLUSION",
         "RENEWAL, 5000, EXCLUSION",
+        "RENEWAL_WITH_FAILOVER, 1000, EXCLUSION",
         "COUNTER, 2000, TOKEN_ORDER"
     })
     void unreplicatedWriteFailsWithEvidence(Unreplicated defect, int stepDownMillis, Property violated) {
@@ -49,6 +55,23 @@ class ReplicatedStoreVerdictTest {
         assertThat(report.failures().stream().flatMap(failure -> failure.result().evidence().stream()))
                 .anyMatch(evidence -> evidence.property() == violated);
         assertThat(ConsoleSummary.of(report)).contains("Node-loss tolerance: FAILED");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"GRANT, 1, true", "GRANT, 2, true", "NOTHING, 2, false"})
+    void unknownLeaderIsPartitionedToo(Unreplicated defect, int leaderIndex, boolean fails) {
+        StaleLeaderCluster cluster = new StaleLeaderCluster(defect, STEP_DOWN);
+        List<ServerNode> nodes = new ArrayList<>(cluster.members);
+        Collections.rotate(nodes, leaderIndex);
+        Harness harness = new MemoryHarness(true, true, cluster::around) {
+            @Override
+            public List<ServerNode> nodes() {
+                return nodes;
+            }
+        };
+
+        assertThat(ConsoleSummary.of(DirectRun.of(harness, Catalog.safety(), PARTITION, reports)))
+                .contains(fails ? "two holders" : "1 check passed");
     }
 
     @Test

@@ -7,6 +7,7 @@ import dev.holdfast.lock.spi.HoldState;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -21,6 +22,8 @@ final class StaleLeaderCluster extends QuorumCluster {
         SHARED_GRANT,
         RENEWAL,
         SHARED_RENEWAL,
+        /** The client waits through the election without an error, and its next renewal repairs the lease. */
+        RENEWAL_WITH_FAILOVER,
         /** The leader also answers checks after it has stepped down. */
         CHECK,
         /** Locks are replicated and stay available, but the counter's increments are lost in the election. */
@@ -100,6 +103,12 @@ final class StaleLeaderCluster extends QuorumCluster {
 
     @Override
     HoldState renew(Held held, Duration lease, long deadline) throws BackendException, InterruptedException {
+        if (defect == Unreplicated.RENEWAL_WITH_FAILOVER && !stranded.isEmpty()) {
+            if (held.client.time.nanoTime() - cutAt < stepDown) {
+                return new HoldState.Held(held.client.time.nanoTime());
+            }
+            held.client.time.await(new CompletableFuture<>(), cutAt + stepDown + stepDown / 2);
+        }
         return confirmsAlone(held.client, held.attempt.shared() ? Unreplicated.SHARED_RENEWAL : Unreplicated.RENEWAL)
                 ? new HoldState.Held(held.client.time.nanoTime())
                 : super.renew(held, lease, deadline);

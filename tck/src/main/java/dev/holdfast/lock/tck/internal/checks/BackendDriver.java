@@ -69,7 +69,7 @@ final class BackendDriver implements LockDriver {
 
     @Override
     public Optional<Lease> tryAcquire(LockRequest request) throws InterruptedException {
-        BackendLease lease = new BackendLease(backend, time, request.name(), request.lease());
+        BackendLease lease = new BackendLease(backend, time, request);
         long end = time.nanoTime() + request.waitLimit().orElse(Duration.ZERO).toNanos();
         while (true) {
             boolean last = time.nanoTime() - end >= 0;

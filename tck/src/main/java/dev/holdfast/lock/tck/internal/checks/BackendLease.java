@@ -2,6 +2,7 @@ package dev.holdfast.lock.tck.internal.checks;
 
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
@@ -24,7 +25,7 @@ final class BackendLease implements AcquireAttempt, LeaseSource {
 
     private final LockBackend backend;
     private final TimeSource time;
-    private final String name;
+    private final LockRequest request;
     private final String id;
     private final Duration length;
 
@@ -32,14 +33,14 @@ final class BackendLease implements AcquireAttempt, LeaseSource {
     private volatile long confirmedAt;
     private volatile LeaseState state = LeaseState.HELD;
 
-    BackendLease(LockBackend backend, TimeSource time, String name, Duration requested) {
-        this(backend, time, name, UUID.randomUUID().toString(), backend.effectiveLease(requested, false));
+    BackendLease(LockBackend backend, TimeSource time, LockRequest request) {
+        this(backend, time, request, UUID.randomUUID().toString(), backend.effectiveLease(request.lease(), false));
     }
 
-    private BackendLease(LockBackend backend, TimeSource time, String name, String id, Duration length) {
+    private BackendLease(LockBackend backend, TimeSource time, LockRequest request, String id, Duration length) {
         this.backend = backend;
         this.time = time;
-        this.name = name;
+        this.request = request;
         this.id = id;
         this.length = length;
     }
@@ -51,7 +52,7 @@ final class BackendLease implements AcquireAttempt, LeaseSource {
 
     /** Returns a lease on the same hold, because a lease that has ended must never become valid again. */
     BackendLease copy() {
-        BackendLease copy = new BackendLease(backend, time, name, id, length);
+        BackendLease copy = new BackendLease(backend, time, request, id, length);
         copy.start(new AcquireResult.Granted(hold(), confirmedAt));
         copy.state = state;
         return copy;
@@ -85,7 +86,17 @@ final class BackendLease implements AcquireAttempt, LeaseSource {
 
     @Override
     public String name() {
-        return name;
+        return request.name();
+    }
+
+    @Override
+    public boolean shared() {
+        return request.isShared();
+    }
+
+    @Override
+    public boolean isShared() {
+        return shared();
     }
 
     @Override

@@ -1,12 +1,9 @@
 package dev.holdfast.lock.tck.internal.checks;
 
-import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
-import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Parallel;
@@ -25,6 +22,7 @@ import java.util.stream.Stream;
  */
 final class FaultTraffic {
     private static final Duration INTERVAL = Duration.ofMillis(50);
+    private static final int RENEWING_CLIENTS = 6;
 
     private final CheckContext ctx;
     private final List<TestClient> clients = new ArrayList<>();
@@ -33,6 +31,7 @@ final class FaultTraffic {
     private final Deque<LockRequest> againstGrants = new ConcurrentLinkedDeque<>();
     private final Scenarios callers;
     private volatile long backoffFrom;
+    private volatile boolean struck;
     private volatile boolean stopped;
 
     FaultTraffic(CheckContext ctx) {
@@ -46,17 +45,17 @@ final class FaultTraffic {
         List<TestClient> lasting = new ArrayList<>();
         for (int i = 0; i < GrayFailureChecks.CLIENTS; i++) {
             lasting.add(Clients.connected(ctx, ctx.harness().lasting().toArray(String[]::new)));
-            clients.add(Clients.connected(ctx));
-        }
-        for (TestClient holder : clients) {
-            for (Modes modes : allModes) {
-                holdRenewedLocks(holder, modes);
-            }
-            Lease shortest = holder.assertAcquiresAfterRecovery(ctx.newLockName(), "the lock is unused");
-            callers.start(holder + " renews", () -> partitionOnceRenewalsFail(holder, shortest));
         }
         clients.addAll(lasting);
-        resetBackoff();
+        for (int i = 0; i < RENEWING_CLIENTS; i++) {
+            // Each period has its own client, because one renewal may extend all the leases of a session.
+            TestClient direct = BackendDriver.newClient(ctx, Duration.ZERO);
+            clients.add(direct);
+            for (Modes modes : allModes) {
+                startRenewals(direct, modes, ctx.harness().recovery().dividedBy(1L << i));
+            }
+        }
+        backoffFrom = ctx.now();
         for (TestClient client : lasting) {
             allModes.forEach(modes -> callers.start(client + " acquires locks", () -> acquireNewLocks(client, modes)));
             String name = ctx.newLockName();
@@ -68,53 +67,34 @@ final class FaultTraffic {
     }
 
     /**
-     * A stale renewal shows only in a lease that is renewed before the old leader steps down, and then outlasts the
-     * election. Both times are unknown, so the lease lengths double up to the recovery time.
+     * Renews a lease until the fault has lasted for the period. A stale renewal shows only if it is the lease's last one,
+     * because a renewal on the new leader repairs the lease. The time of the step-down is unknown, so the periods vary.
      */
-    private void holdRenewedLocks(TestClient holder, Modes modes) throws InterruptedException {
-        Duration length = ctx.lease();
-        do {
-            LockRequest request = ctx.request(ctx.newLockName());
-            try {
-                holder.assertAcquiresAfterRecovery(modes.holder(request.lease(length)), "the lock is unused");
-            } catch (IllegalArgumentException aboveBackendMaximum) {
-                return;
-            }
-            againstRenewals.add(modes.rival(request));
-            length = length.multipliedBy(2);
-        } while (length.compareTo(ctx.harness().recovery()) <= 0);
-    }
-
-    /** Keeps the new leader from telling the holder of its losses before a rival can show the overlap. */
-    private void partitionOnceRenewalsFail(TestClient holder, Lease shortest) throws InterruptedException {
-        while (!stopped && shortest.remaining().compareTo(shortest.duration().dividedBy(4)) > 0) {
-            ctx.sleep(INTERVAL);
-        }
-        try {
-            if (!stopped && holder.guarantees().survives(Property.EXCLUSION, Fault.CLIENT_PARTITION)) {
-                holder.partition();
-            }
-        } catch (MissingHook e) {
-            ctx.log(holder + " stays connected: " + e.getMessage());
-        }
-    }
-
-    /** Renews a long lease through a {@link BackendDriver} until a renewal fails, which catches a brief stale leader too. */
-    void renewContinuously(TestClient direct) throws InterruptedException {
+    private void startRenewals(TestClient direct, Modes modes, Duration period) throws InterruptedException {
         LockRequest request = ctx.request(ctx.newLockName());
-        Lease lease;
-        try {
-            lease = direct.assertAcquiresAfterRecovery(
-                    request.lease(ctx.harness().recovery()), "the lock is unused");
-        } catch (IllegalArgumentException aboveBackendMaximum) {
-            return;
-        }
-        againstRenewals.add(request);
+        Lease lease = acquireLongLease(direct, modes.holder(request));
+        againstRenewals.add(modes.rival(request));
         callers.start(direct + " renews", () -> {
-            while (!stopped && lease.isHeld() && direct.renew(lease, lease.duration())) {
+            while (!stopped
+                    && (!struck || ctx.since(backoffFrom).compareTo(period) < 0)
+                    && lease.isHeld()
+                    && direct.renew(lease, lease.duration())) {
                 ctx.sleep(INTERVAL.multipliedBy(2));
             }
         });
+    }
+
+    /** Acquires a lease that outlasts an election, if the backend allows that length. */
+    private Lease acquireLongLease(TestClient direct, LockRequest request) throws InterruptedException {
+        Duration length = ctx.harness().recovery();
+        while (length.compareTo(ctx.lease()) > 0) {
+            try {
+                return direct.assertAcquiresAfterRecovery(request.lease(length), "the lock is unused");
+            } catch (IllegalArgumentException aboveBackendMaximum) {
+                length = length.dividedBy(2);
+            }
+        }
+        return direct.assertAcquiresAfterRecovery(request, "the lock is unused");
     }
 
     /** Keeps each lock. The calls are densest at the start of the fault, because a stale leader soon steps down. */
@@ -154,9 +134,10 @@ final class FaultTraffic {
         }
     }
 
-    /** Makes the acquires of new locks frequent again. */
-    void resetBackoff() {
+    /** Starts the renewal periods, and makes the acquires of new locks frequent again. */
+    void onStrike() {
         backoffFrom = ctx.now();
+        struck = true;
     }
 
     /** Returns requests that conflict with the leases from before the fault. */
@@ -176,7 +157,6 @@ final class FaultTraffic {
     }
 
     void closeClients() throws Exception {
-        clients.forEach(client -> client.route().mend());
         Parallel.forEach(ctx.clock(), clients, TestClient::close);
     }
 }

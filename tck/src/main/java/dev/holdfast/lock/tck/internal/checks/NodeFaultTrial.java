@@ -9,14 +9,19 @@ import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
+import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Injection;
+import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fault.FaultScenario;
+import dev.holdfast.lock.tck.internal.fault.NodePartition;
 import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.Hooks;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -31,6 +36,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class NodeFaultTrial {
     private static final int RIVALS_PER_RECOVERY = 10;
 
+    /** No trial starts after this time, so that a long recovery time does not exhaust the check's limit. */
+    private static final Duration LAST_START = Duration.ofMinutes(3);
+
     private final CheckContext ctx;
     private final FaultTraffic traffic;
     private final BackendDriver backend;
@@ -43,11 +51,14 @@ final class NodeFaultTrial {
         backend = (BackendDriver) backendClient.driver();
     }
 
-    /** Runs a trial for the first injections of the fault. By default the first one hits the leader. */
     static void run(FaultScenario scenario, Fault fault) throws Exception {
         CheckContext ctx = scenario.context();
-        List<Injection> injections = ctx.harness().injections(fault);
-        for (Injection injection : injections.subList(0, Math.min(ctx.rounds(1, 3), injections.size()))) {
+        long from = ctx.now();
+        for (Injection injection : injections(ctx, fault)) {
+            if (ctx.since(from).compareTo(LAST_START) > 0) {
+                ctx.log("no time is left for a trial in which " + injection.name());
+                continue;
+            }
             AtomicBoolean closed = new AtomicBoolean();
             Action close = () -> {
                 if (!closed.getAndSet(true)) {
@@ -61,13 +72,29 @@ final class NodeFaultTrial {
         }
     }
 
+    /** Returns the harness's first injections, which begin with the leader, or partitions that cover an unknown leader. */
+    private static List<Injection> injections(CheckContext ctx, Fault fault) throws Exception {
+        List<Injection> listed = ctx.harness().injections(fault);
+        if (Hooks.isOverridden(Harness.class, "leader", ctx.harness())
+                || listed.isEmpty()
+                || !(listed.get(0) instanceof NodePartition)) {
+            return listed.subList(0, Math.min(ctx.rounds(1, 3), listed.size()));
+        }
+        List<ServerNode> nodes = List.copyOf(ctx.harness().nodes());
+        int minority = Math.max(1, (nodes.size() - 1) / 2);
+        List<Injection> partitions = new ArrayList<>();
+        for (int i = 0; i < nodes.size(); i += minority) {
+            partitions.add(new NodePartition(nodes.subList(i, Math.min(i + minority, nodes.size()))));
+        }
+        return partitions;
+    }
+
     private void inject(FaultScenario scenario, Fault fault, Injection injection) throws Exception {
         LockGuarantees claims = backendClient.guarantees();
         scenario.beginFault(injection.name() + " while clients acquire and renew", claims);
         traffic.start(claims.sharedLocks() ? ctx.modes() : List.of(Modes.EXCLUSIVE));
-        traffic.renewContinuously(backendClient);
         Lease unrenewed = backendClient.assertAcquiresAfterRecovery(ctx.newLockName(), "the lock is unused");
-        Action heal = NodeLossChecks.inject(ctx, fault, injection, traffic::resetBackoff);
+        Action heal = NodeLossChecks.inject(ctx, fault, injection, traffic::onStrike);
 
         // A response does not prove that the election is over, because an isolated leader may have sent it.
         Duration period = fault == Fault.NODE_PARTITION ? ctx.harness().recovery() : Duration.ZERO;
