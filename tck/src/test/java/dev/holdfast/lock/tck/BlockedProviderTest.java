@@ -105,6 +105,38 @@ class BlockedProviderTest {
         assertThat(report.failures()).hasSize(1);
     }
 
+    @Tag("full")
+    @Test
+    void idleTimeIsAddedToAConfiguredLimit() {
+        System.setProperty(TimeLimit.PROPERTY, "4");
+        String idle = System.setProperty("holdfast.idle", "5s");
+        try {
+            Report report = DirectRun.of(
+                    new MemoryHarness(new SystemTime()), Catalog.safety(), "F1_tokensRiseAfterAnIdleTime", reports);
+
+            assertThat(report.count(Outcome.PASSED))
+                    .as(ConsoleSummary.of(report))
+                    .isOne();
+        } finally {
+            System.getProperties().compute("holdfast.idle", (name, value) -> idle);
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void leakedThreadIsShownWithItsStack() {
+        Harness harness = new MemoryHarness(new SystemTime()) {
+            @Override
+            public Route route() {
+                new Thread(BlockedProviderTest.this::block, "leaked").start();
+                return super.route();
+            }
+        };
+
+        assertThat(ConsoleSummary.of(DirectRun.of(harness, Catalog.all(Profile.QUICK), "C5_noThreadIsLeft", reports)))
+                .contains("still alive", FRAME);
+    }
+
     @Test
     void blockedFirstClientStillGivesAReport() {
         System.setProperty(TimeLimit.PROPERTY, "5");

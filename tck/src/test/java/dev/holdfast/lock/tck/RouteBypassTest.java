@@ -39,6 +39,21 @@ class RouteBypassTest {
     }
 
     @Test
+    void failedProbeIsStated() {
+        Harness harness = new MemoryHarness(new SystemTime()) {
+            @Override
+            public Route route() {
+                return Proxies.override(Route.class, super.route(), "cut", (args, original) -> {
+                    throw new IllegalStateException("the proxy is gone");
+                });
+            }
+        };
+        Report report = DirectRun.of(harness, Catalog.gate(), "E3_freeForEveryClientAfterRelease", reports);
+
+        assertThat(ConsoleSummary.of(report)).contains("Network faults may have missed", "the proxy is gone");
+    }
+
+    @Test
     void faultsOfAWorkingRouteAreJudged() {
         Report report = DirectRun.of(new MemoryHarness(new SystemTime()), Catalog.gate(), CHECKS, reports);
 

@@ -17,7 +17,9 @@ import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -51,9 +53,15 @@ public interface ResourceChecks {
                             Duration.ofSeconds(8),
                             () -> JvmResources.clientThreadsExcept(before).isEmpty());
         } catch (AssertionError e) {
+            Set<Thread> alive = JvmResources.clientThreadsExcept(before);
+            Map<List<StackTraceElement>, String> stacks = new LinkedHashMap<>();
+            for (Thread thread : alive) {
+                stacks.computeIfAbsent(
+                        List.of(thread.getStackTrace()), stack -> Describe.stack(thread.getName(), stack));
+            }
             throw failure(
-                    "%s; these threads are still alive: %s",
-                    e.getMessage(), JvmResources.sortedNames(JvmResources.clientThreadsExcept(before)));
+                    "%s; these threads are still alive: %s%s",
+                    e.getMessage(), JvmResources.sortedNames(alive), String.join("", stacks.values()));
         }
     }
 

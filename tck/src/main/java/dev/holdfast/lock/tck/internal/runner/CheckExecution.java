@@ -26,27 +26,32 @@ final class CheckExecution {
 
     private volatile boolean serversRestored;
 
-    CheckExecution(CheckContext ctx, String name, Duration limit) {
+    CheckExecution(CheckContext ctx, TimeLimit limit) {
         this.ctx = ctx;
-        this.limit = new TimeLimit(name, limit);
+        this.limit = limit;
     }
 
-    /** Returns the limit of a check. For most checks of a provider JUnit's timeout decides, which a subclass may change. */
-    static Duration limitOf(Check check, CheckContext ctx) {
+    /** Starts the limit of a check. For most checks of a provider JUnit's timeout decides, which a subclass may change. */
+    static TimeLimit limitOf(Check check, CheckContext ctx) {
         if (check.method().getDeclaringClass() == IdleTokenChecks.class) {
-            return TimeLimit.SERVERS.plus(ctx.clock().isVirtual() ? Duration.ZERO : IdleTokenChecks.idleTime(ctx));
+            return new TimeLimit(
+                    "the check",
+                    TimeLimit.SERVERS,
+                    ctx.clock().isVirtual() ? Duration.ZERO : IdleTokenChecks.idleTime(ctx));
         }
         if (ctx.isAdapter()) {
-            return Duration.ofMinutes(3).plus(ctx.lease().multipliedBy(60));
+            return new TimeLimit(
+                    "the check", Duration.ofMinutes(3).plus(ctx.lease().multipliedBy(60)));
         }
         if (!check.family().equals(Check.Family.Nemesis.name())) {
-            return Duration.ofDays(1);
+            return new TimeLimit("the check", Duration.ofDays(1));
         }
         // Each of these checks runs its workload up to four times.
-        return Stream.of(NemesisChecks.DURATION_PROPERTY, NemesisChecks.LOAD_PROPERTY)
+        Duration workloads = Stream.of(NemesisChecks.DURATION_PROPERTY, NemesisChecks.LOAD_PROPERTY)
                 .map(property ->
                         NemesisChecks.length(System.getProperty(property, "1m")).multipliedBy(4))
-                .reduce(TimeLimit.SERVERS, Duration::plus);
+                .reduce(Duration.ZERO, Duration::plus);
+        return new TimeLimit("the check", TimeLimit.SERVERS, workloads);
     }
 
     static boolean isSkip(Throwable failure) {

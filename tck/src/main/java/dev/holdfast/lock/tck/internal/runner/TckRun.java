@@ -190,10 +190,16 @@ public final class TckRun {
         // Servers on virtual time have no addresses to discover.
         if (!ctx.clock().isVirtual()) {
             AtomicBoolean bypassed = new AtomicBoolean();
-            new CheckExecution(ctx, "the probe", TimeLimit.CLIENTS).run(() -> bypassed.set(RouteBypass.probe(ctx)));
+            Throwable failure = new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS))
+                    .run(() -> bypassed.set(RouteBypass.probe(ctx)))
+                    .failure();
             routesBypassed = bypassed.get();
             if (routesBypassed) {
                 report.addNote(RouteBypass.NOTE);
+            } else if (failure != null && !isSkip(failure)) {
+                report.addNote(
+                        "Network faults may have missed the clients, because the probe for a bypassed route failed: "
+                                + Objects.requireNonNullElse(failure.getMessage(), failure));
             }
         }
     }
@@ -244,7 +250,7 @@ public final class TckRun {
             throw new TestAbortedException(stopReason().orElseThrow());
         }
         long from = System.nanoTime();
-        CheckExecution execution = new CheckExecution(ctx, "the check", CheckExecution.limitOf(check, ctx));
+        CheckExecution execution = new CheckExecution(ctx, CheckExecution.limitOf(check, ctx));
         Ending ending = execution.run(body);
         Throwable failure = ending.failure();
         if (failure instanceof TimeLimit.Exceeded) {
@@ -364,7 +370,7 @@ public final class TckRun {
         CheckContext ctx =
                 new CheckContext(failed.harness(), Objects.requireNonNull(settings), false, List.of(Modes.EXCLUSIVE));
         // If the probe fails too, it gives no diagnosis, and the original failure is reported.
-        new CheckExecution(ctx, "the probe", TimeLimit.CLIENTS)
+        new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS))
                 .run(() -> diagnosis.set(TokenCounterDiagnosis.probe(ctx)));
         return Objects.requireNonNull(diagnosis.get());
     }

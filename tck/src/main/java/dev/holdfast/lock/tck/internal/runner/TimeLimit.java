@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
  */
 public final class TimeLimit {
 
-    /** The system property that replaces all limits, in seconds. */
+    /** The system property that replaces all limits, in seconds. The planned duration of a step is still added. */
     public static final String PROPERTY = "holdfast.tck.timeout";
 
     /** The limit for a step that only opens, tries or closes clients. */
@@ -32,7 +32,6 @@ public final class TimeLimit {
     private static final int POLL_MILLIS = 200;
     private static final int UNWIND_MILLIS = 2000;
     private static final int MAX_STACKS = 6;
-    private static final int MAX_FRAMES = 40;
 
     /** Reports a step that did not end. The message contains the stacks of its threads. */
     public static final class Exceeded extends Exception {
@@ -44,8 +43,8 @@ public final class TimeLimit {
     }
 
     private record Step(String name, long startedAt, Duration limit) {
-        Step(String name, Duration limit) {
-            this(name, System.nanoTime(), Duration.ofSeconds(Long.getLong(PROPERTY, limit.toSeconds())));
+        Step(String name, Duration limit, Duration planned) {
+            this(name, System.nanoTime(), planned.plusSeconds(Long.getLong(PROPERTY, limit.toSeconds())));
         }
 
         Duration elapsed() {
@@ -59,12 +58,17 @@ public final class TimeLimit {
 
     /** Starts the limit of a step, such as {@code opening a client}. */
     public TimeLimit(String name, Duration limit) {
-        step = new Step(name, limit);
+        this(name, limit, Duration.ZERO);
+    }
+
+    /** Starts the limit of a step that also idles or works for a planned duration. */
+    TimeLimit(String name, Duration limit, Duration planned) {
+        step = new Step(name, limit, planned);
     }
 
     /** Replaces the limit with that of the next step on the same thread. */
     void restart(String name, Duration limit) {
-        step = new Step(name, limit);
+        step = new Step(name, limit, Duration.ZERO);
     }
 
     boolean isExceeded() {
@@ -128,15 +132,11 @@ public final class TimeLimit {
                                 .takeWhile(frame -> !frame.getClassName().startsWith("org.junit."))
                                 .toList(),
                         thread.getName()));
-        return names.keySet().stream()
-                .filter(stack ->
-                        stack.stream().anyMatch(frame -> frame.getClassName().startsWith("dev.holdfast.")))
+        return names.entrySet().stream()
+                .filter(stack -> stack.getKey().stream()
+                        .anyMatch(frame -> frame.getClassName().startsWith("dev.holdfast.")))
                 .limit(MAX_STACKS)
-                .map(stack -> "\n    thread \"" + names.get(stack) + "\""
-                        + stack.stream()
-                                .limit(MAX_FRAMES)
-                                .map(frame -> "\n      at " + frame)
-                                .collect(Collectors.joining()))
+                .map(stack -> Describe.stack(stack.getValue(), stack.getKey()))
                 .collect(Collectors.joining());
     }
 }
