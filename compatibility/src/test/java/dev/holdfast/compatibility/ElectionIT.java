@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Three processes elect a leader through a crash of the leader, a server restart and an outage. */
 @Tag("full")
-@EnabledOnOs(value = OS.LINUX, disabledReason = "compares System.nanoTime() across processes")
+@EnabledOnOs(value = OS.LINUX, disabledReason = "needs Linux, to compare System.nanoTime() across processes")
 class ElectionIT {
     private static final List<String> CANDIDATES = List.of("a", "b", "c");
     private static final Duration STEP_TIMEOUT = Duration.ofMinutes(1);

@@ -1,7 +1,6 @@
 package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
@@ -10,7 +9,6 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
-import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -29,9 +27,7 @@ class PostgresUpgradeIT {
 
     @Test
     void tokensRiseAcrossTokenModesAndAnOldWaiterSurvivesADroppedQueue() throws Exception {
-        String paths = System.getenv("HOLDFAST_RELEASED_JAR");
-        assumeTrue(paths != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
-        String jar = paths.split(File.pathSeparator, -1)[1];
+        String jar = Releases.jar("d6de9ce");
         try (Servers servers = Servers.start("postgresql");
                 Connection connection = DriverManager.getConnection(
                         "jdbc:postgresql://"

@@ -1,7 +1,6 @@
 package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
@@ -9,7 +8,6 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
-import java.io.File;
 import java.lang.reflect.Array;
 import java.net.InetSocketAddress;
 import java.net.URL;
@@ -65,9 +63,7 @@ class RedisMixedWaitersIT {
         "redlock, max-lease=2s&node-timeout=200ms"
     })
     void eachVersionServesTheOthersWaiters(String scheme, String options) throws Exception {
-        String jars = System.getenv("HOLDFAST_RELEASED_JAR");
-        assumeTrue(jars != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
-        URL jar = Path.of(jars.split(File.pathSeparator, -1)[1]).toUri().toURL();
+        URL jar = Path.of(Releases.jar("d6de9ce")).toUri().toURL();
         ClassLoader released = closeLater(new URLClassLoader(new URL[] {jar}, ClassLoader.getPlatformClassLoader()));
         Servers servers = closeLater(Servers.start(scheme));
         String uri = servers.uri().replaceFirst("\\?.*", "") + "?" + options;

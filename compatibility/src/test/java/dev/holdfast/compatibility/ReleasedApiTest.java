@@ -37,6 +37,7 @@ class ReleasedApiTest {
         "micrometer, dev.holdfast.lock.micrometer.LockMetrics",
         "jdbc, dev.holdfast.lock.jdbc.JdbcTokenGuard",
         "provider-etcd, dev.holdfast.lock.etcd.EtcdLockProvider",
+        "provider-mongodb, dev.holdfast.lock.mongodb.MongoLockProvider",
         "provider-mysql-named, dev.holdfast.lock.mysql.MySqlLockProvider",
         "provider-postgresql, dev.holdfast.lock.postgresql.PostgresLockProvider",
         "provider-redis-single, dev.holdfast.lock.redis.RedisLockProvider",

@@ -1,11 +1,9 @@
 package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
 import java.io.ByteArrayOutputStream;
-import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -20,7 +18,7 @@ import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
@@ -28,13 +26,19 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 /** TCK subclasses and adapters that were compiled against a release run unchanged on the current TCK. */
 @Tag("full")
 class ReleasedTckIT {
-    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce", "1c57a5f");
-
     @TempDir
     private Path directory;
 
+    static List<String> releases() {
+        return Releases.ALL;
+    }
+
+    static List<String> releasesWithAdapters() {
+        return Releases.since("d6de9ce");
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"584b18c", "d6de9ce", "1c57a5f"})
+    @MethodSource("releases")
     void subclassPasses(String release) throws Exception {
         try (URLClassLoader loader = compile("OldTck", release)) {
             SummaryGeneratingListener listener = new SummaryGeneratingListener();
@@ -55,9 +59,8 @@ class ReleasedTckIT {
         }
     }
 
-    /** The first release has no adapters. */
     @ParameterizedTest
-    @ValueSource(strings = {"d6de9ce", "1c57a5f"})
+    @MethodSource("releasesWithAdapters")
     void adapterPasses(String release) throws Exception {
         try (URLClassLoader loader = compile("OldAdapter", release);
                 Servers redis = Servers.start("redis")) {
@@ -71,9 +74,7 @@ class ReleasedTckIT {
 
     /** Compiles a source against the release, and returns a loader that links it to the current classes. */
     private URLClassLoader compile(String name, String release) throws IOException {
-        String paths = System.getenv("HOLDFAST_RELEASED_JAR");
-        assumeTrue(paths != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
-        String jar = paths.split(File.pathSeparator, -1)[RELEASES.indexOf(release)];
+        String jar = Releases.jar(release);
         Path source = directory.resolve(name + ".java");
         try (InputStream in = getClass().getResourceAsStream("/released-tck/" + name + ".java.txt")) {
             Files.copy(Objects.requireNonNull(in, name), source);

@@ -1,8 +1,11 @@
 package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.mongodb.client.MongoClient;
+import com.mongodb.client.MongoClients;
+import com.mongodb.client.MongoCollection;
+import com.mongodb.client.MongoDatabase;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
@@ -12,7 +15,6 @@ import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
-import java.io.File;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -26,6 +28,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import org.bson.Document;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,7 +45,6 @@ import redis.clients.jedis.args.ClientType;
  */
 @Tag("full")
 class RollingUpgradeIT {
-    private static final List<String> RELEASES = List.of("584b18c", "d6de9ce", "1c57a5f");
     private static final String LOCK = "orders/42 %a";
     private static final int BUSY = 121;
     private static final int LEASE_SECONDS = 20;
@@ -106,7 +108,8 @@ class RollingUpgradeIT {
         "zookeeper, '', 584b18c",
         "etcd, '', 584b18c",
         "mysql, '', 584b18c",
-        "postgresql, '', d6de9ce"
+        "postgresql, '', d6de9ce",
+        "mongodb, '', ae1892e"
     })
     void oldAndNewClientsTakeTurns(String scheme, String options, String since) throws Exception {
         // Each release hands the lock to the current version and gets it back.
@@ -194,13 +197,13 @@ class RollingUpgradeIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "postgresql"})
+    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "postgresql", "mongodb"})
     void oldAndNewClientsShareThePermitsOfASemaphore(String scheme) throws Exception {
         LockRequest permit = LockRequest.of(LOCK).permits(2).waitUpTo(Duration.ofMinutes(1));
         try (Servers servers = Servers.start(scheme);
                 LockClient client = LockProviders.open(servers.uri());
                 Lease permitZero = client.acquire(LockRequest.of(LOCK).waitUpTo(Duration.ofMinutes(1)))) {
-            for (Client released : releasesSince("1c57a5f")) {
+            for (Client released : releasesSince(scheme.equals("mongodb") ? "ae1892e" : "1c57a5f")) {
                 Path held = directory.resolve("permit-" + processes.size());
                 Process old;
                 try (Lease permitOne = client.acquire(permit)) {
@@ -335,14 +338,8 @@ class RollingUpgradeIT {
     }
 
     private static List<Client> releasesSince(String since) {
-        String paths = System.getenv("HOLDFAST_RELEASED_JAR");
-        assumeTrue(paths != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
-        List<String> jars = List.of(paths.split(File.pathSeparator, -1));
-        assertThat(jars)
-                .as("HOLDFAST_RELEASED_JAR, with the jars of " + RELEASES)
-                .hasSameSizeAs(RELEASES);
-        return jars.stream()
-                .skip(RELEASES.indexOf(since))
+        return Releases.since(since).stream()
+                .map(Releases::jar)
                 .map(jar -> new Client(List.of("-jar", jar), List.of()))
                 .toList();
     }
@@ -414,6 +411,9 @@ class RollingUpgradeIT {
                 && (servers.uri().startsWith("redlock") || servers.uri().endsWith("redisson"))) {
             return runUntilItSubscribes(version, servers, tokenFile);
         }
+        if (!version.equals(PERMIT) && servers.uri().startsWith("mongodb")) {
+            return runUntilItPolls(version, servers, tokenFile);
+        }
         Process waiter = run(version, servers, "60s", tokenFile);
         if (version.equals(PERMIT)) {
             awaitPermitWaiter(observer);
@@ -442,6 +442,21 @@ class RollingUpgradeIT {
                     () -> redis.clientList(ClientType.PUBSUB)
                             .lines()
                             .anyMatch(client -> Long.parseLong(client.split("[= ]", 3)[1]) > newest));
+            return waiter;
+        }
+    }
+
+    /** MongoDB has no queue, so a waiter shows only in the profiler, as an acquire that changed nothing. */
+    private Process runUntilItPolls(Client version, Servers servers, Path tokenFile) throws Exception {
+        try (MongoClient mongo = MongoClients.create(servers.uri())) {
+            MongoDatabase database = mongo.getDatabase("holdfast");
+            MongoCollection<Document> profile = database.getCollection("system.profile");
+            profile.drop();
+            database.runCommand(new Document("profile", 2));
+            Process waiter = run(version, servers, "60s", tokenFile);
+            Document refused = Document.parse("{'command.upsert': true, nMatched: 1, nModified: 0}");
+            Wait.until("the waiter has polled", () -> profile.countDocuments(refused) > 0);
+            database.runCommand(new Document("profile", 0));
             return waiter;
         }
     }
