@@ -83,14 +83,12 @@ class SystemTimeTest {
     @Test
     void aTaskIsRetriedUntilAThreadCanBeStarted() throws Exception {
         AtomicInteger threads = new AtomicInteger();
-        try (SystemTime time = new SystemTime(task -> new Thread(task) {
-            @Override
-            public synchronized void start() {
-                if (threads.incrementAndGet() <= 3) {
-                    throw new OutOfMemoryError("unable to create native thread");
-                }
-                super.start();
+        try (SystemTime time = new SystemTime(task -> {
+            // The factory fails in place of Thread.start(), which executors bypass from JDK 21 on.
+            if (threads.incrementAndGet() <= 3) {
+                throw new OutOfMemoryError("unable to create native thread");
             }
+            return new Thread(task);
         })) {
             CompletableFuture<Boolean> run = new CompletableFuture<>();
             time.execute(() -> run.complete(true));

@@ -43,7 +43,7 @@ public final class ApiListing {
                 Files.writeString(file, actual);
                 return;
             }
-            String expected = Files.exists(file) ? Files.readString(file) : "";
+            String expected = Files.exists(file) ? Files.readString(file).replace("\r\n", "\n") : "";
             if (!actual.equals(expected)) {
                 throw new AssertionError(
                         "the public API has changed; if that is intended, run again with -D" + WRITE_PROPERTY
@@ -112,8 +112,9 @@ public final class ApiListing {
                             .sorted()
                             .collect(Collectors.joining(", ")));
         }
+        // Only newer JDKs print these two modifiers, and a listing must be the same on all.
         return (type.isSealed() ? "sealed " : "")
-                + type.toGenericString()
+                + type.toGenericString().replaceFirst(" (non-)?sealed ", " ")
                 + (parents.isEmpty() ? "" : " " + String.join(" ", parents));
     }
 
