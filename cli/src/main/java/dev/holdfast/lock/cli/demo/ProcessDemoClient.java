@@ -66,7 +66,7 @@ final class ProcessDemoClient implements DemoClient {
                 .filter(argument -> argument.startsWith("-D"))
                 .forEach(command::add);
         // A short-lived JVM starts faster without the optimizing compiler.
-        command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"));
+        command.addAll(List.of("-XX:TieredStopAtLevel=1", "-cp"));
         command.add(System.getProperty("java.class.path"));
         command.add(DemoClientMain.class.getName());
         return command;
