@@ -182,7 +182,9 @@ class HoldfastTest {
     @Test
     void printsTheBuildVersion() {
         assertThat(run("--version")).isZero();
-        assertThat(out.toString()).matches("holdfast \\d+\\.\\d+\\.\\d+(-SNAPSHOT)?\\R");
+        assertThat(out.toString())
+                .matches(
+                        "holdfast \\d+\\.\\d+\\.\\d+(-SNAPSHOT)? \\(commit (unknown|\\p{XDigit}{4,}(-dirty)?), date (unknown|\\d{4}-\\d\\d-\\d\\d)\\)\\R");
     }
 
     @Test

@@ -6,10 +6,12 @@ import com.google.gson.JsonArray;
 import dev.holdfast.sample.Probe;
 import dev.holdfast.sample.SampleProvider;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.jar.JarFile;
 import java.util.stream.StreamSupport;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
@@ -79,7 +81,21 @@ class ShadedJarIT {
         assertThat(refused.err())
                 .startsWith("holdfast: Cannot open redis://:***@127.0.0.1:1")
                 .doesNotContain("hush", "\tat ");
-        assertThat(holdfast("--version").out()).startsWith("holdfast ").doesNotContain("null", "$");
+    }
+
+    @Test
+    void theVersionAndTheTckReportNameTheCommitOfTheManifest() throws Exception {
+        try (JarFile jar = new JarFile(System.getProperty("holdfast.jar"))) {
+            String commit = jar.getManifest().getMainAttributes().getValue("Build-Commit");
+            String date = jar.getManifest().getMainAttributes().getValue("Build-Commit-Date");
+            assertThat(holdfast("--version").out())
+                    .contains("(commit " + commit + ", date " + date + ")")
+                    .doesNotContain("null", "$");
+            holdfast("tck", "--uri", "memory:", "--only", "E1_secondClientIsRefused", "--report", directory.toString());
+            assertThat(directory.resolve("dev.holdfast.lock.tck.UriTck.html"))
+                    .content(StandardCharsets.UTF_8)
+                    .contains("tck-commit: " + commit, "tck-date: " + date);
+        }
     }
 
     @Test

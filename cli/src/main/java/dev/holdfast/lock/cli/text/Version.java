@@ -6,13 +6,17 @@ import java.io.UncheckedIOException;
 import java.util.Properties;
 import picocli.CommandLine.IVersionProvider;
 
-/** Reads the version that the build wrote. */
+/** Reads the version and the commit that the build wrote. */
 public final class Version implements IVersionProvider {
     public static String number() {
+        return read("version");
+    }
+
+    private static String read(String key) {
         try (InputStream in = Version.class.getResourceAsStream("/dev/holdfast/lock/cli/version.properties")) {
             Properties properties = new Properties();
             properties.load(in);
-            return properties.getProperty("version");
+            return properties.getProperty(key);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -20,6 +24,6 @@ public final class Version implements IVersionProvider {
 
     @Override
     public String[] getVersion() {
-        return new String[] {"holdfast " + number()};
+        return new String[] {"holdfast %s (commit %s, date %s)".formatted(number(), read("commit"), read("date"))};
     }
 }

@@ -22,14 +22,14 @@ import java.util.stream.Stream;
 
 /** Determines the versions that a report names. */
 public final class Versions {
-    private static final String TCK_PROPERTIES = "/META-INF/maven/dev.holdfast/holdfast-tck/pom.properties";
-
     private Versions() {}
 
     /** Returns the versions of the TCK, the lock under test, Java, and the servers if their images are known. */
     static Map<String, String> of(Harness harness, String lock) {
         Map<String, String> versions = new LinkedHashMap<>();
-        versions.put("tck", tck());
+        versions.put("tck", tck("version"));
+        versions.put("tck-commit", tck("commit"));
+        versions.put("tck-date", tck("date"));
         versions.put("lock", lock);
         versions.put("java", Runtime.version() + " (" + System.getProperty("java.vendor") + ")");
         String images = harness.nodes().stream()
@@ -88,15 +88,15 @@ public final class Versions {
         }
     }
 
-    private static String tck() {
+    private static String tck(String key) {
         Properties properties = new Properties();
-        try (InputStream in = Versions.class.getResourceAsStream(TCK_PROPERTIES)) {
+        try (InputStream in = Versions.class.getResourceAsStream("version.properties")) {
             if (in != null) {
                 properties.load(in);
             }
         } catch (IOException e) {
             return "(unreadable)";
         }
-        return properties.getProperty("version", "(not packaged)");
+        return properties.getProperty(key, "unknown");
     }
 }
