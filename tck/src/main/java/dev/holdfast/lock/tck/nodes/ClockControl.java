@@ -37,8 +37,10 @@ final class ClockControl {
         if (offset().minus(offset).abs().compareTo(TOLERANCE) > 0) {
             throw new MissingHook(
                     "shiftClock",
-                    node.container().getDockerImageName() + " has no " + Node.CLOCK_SHIFT
-                            + ", or its server does not use the C library's clock");
+                    WallClock.canBeCompiled()
+                            ? "the server in " + node.container().getDockerImageName()
+                                    + " does not use the C library's clock"
+                            : "it needs Linux and a C compiler, or " + Node.CLOCK_SHIFT + " in the image");
         }
     }
 

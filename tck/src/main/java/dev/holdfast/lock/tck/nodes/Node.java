@@ -144,7 +144,8 @@ public final class Node implements ServerNode, AutoCloseable {
 
     /**
      * Returns the server's address on the Docker bridge if that is reachable (Linux), because a published port more
-     * than doubles the latency. Otherwise returns {@link #published()}.
+     * than doubles the latency. Otherwise, or if the system property {@code holdfast.tck.published-ports} is true,
+     * returns {@link #published()}.
      */
     public InetSocketAddress address() {
         return container.address();

@@ -23,9 +23,12 @@ import org.testcontainers.containers.wait.strategy.AbstractWaitStrategy;
 /** Controls the lifecycle of a node's container, and tracks the address at which its server is reachable. */
 final class NodeContainer {
     private static final HostPorts PORTS = new HostPorts();
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final int LOG_LINES = 10;
-    private static final long POLL_NANOS = Duration.ofMillis(10).toNanos();
+    /** Allows for an image that first initializes a database, as MySQL's does, on a busy machine. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    private static final String PUBLISHED_PORTS = "holdfast.tck.published-ports";
+    private static final int LOG_LINES = 20;
+    private static final long POLL_NANOS = Duration.ofMillis(25).toNanos();
 
     private final GenericContainer<?> container;
     private final int port;
@@ -97,6 +100,10 @@ final class NodeContainer {
     /** Uses the bridge address if the server is reachable there, and otherwise the published port. */
     void selectAddress() {
         address = published();
+        // Outside Linux the bridge is in a virtual machine, and its address may belong to another host of the network.
+        if (Boolean.getBoolean(PUBLISHED_PORTS) || !"Linux".equals(System.getProperty("os.name"))) {
+            return;
+        }
         ipAddresses().stream()
                 .findFirst()
                 .map(ip -> new InetSocketAddress(ip, port))
@@ -150,7 +157,15 @@ final class NodeContainer {
     }
 
     void awaitReady() {
-        await("respond at " + published(), () -> isReady(published()));
+        await("respond at " + published(), () -> {
+            if (isReady(published())) {
+                return true;
+            }
+            if (!isRunning()) {
+                throw failure("exited with status " + inspect().getState().getExitCodeLong());
+            }
+            return false;
+        });
     }
 
     private boolean isRunning() {
@@ -173,17 +188,18 @@ final class NodeContainer {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!done.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException("the container of " + container.getDockerImageName() + " did not "
-                        + action + " within " + TIMEOUT.toSeconds() + " s; " + describeState());
+                throw failure("did not " + action + " within " + TIMEOUT.toSeconds() + " s, and is "
+                        + inspect().getState().getStatus());
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
     }
 
     /** The container is removed after the tests, and its log with it. */
-    private String describeState() {
+    private IllegalStateException failure(String problem) {
         List<String> log = container.getLogs().lines().toList();
-        return "it is " + inspect().getState().getStatus() + ", and its log ends with:\n"
-                + String.join("\n", log.subList(Math.max(0, log.size() - LOG_LINES), log.size()));
+        return new IllegalStateException("the container of " + container.getDockerImageName() + " " + problem
+                + "; its log ends with:\n"
+                + String.join("\n", log.subList(Math.max(0, log.size() - LOG_LINES), log.size())));
     }
 }

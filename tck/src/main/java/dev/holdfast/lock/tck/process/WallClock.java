@@ -33,26 +33,34 @@ public final class WallClock {
      * be loaded.
      */
     public static boolean isAvailable() {
-        return Availability.WORKS;
+        return Trial.RESULT == Support.LOADED;
     }
 
     /** Returns whether {@link #library} can compile the library, for example for a container. */
     public static boolean canBeCompiled() {
-        return Files.isDirectory(Path.of("/proc/self")) && Files.isExecutable(COMPILER);
+        return Trial.RESULT != Support.NONE;
     }
 
-    /** Tests lazily, once, whether the library can be loaded. */
-    private static final class Availability {
-        static final boolean WORKS = canBeCompiled() && isLoaded();
+    private enum Support {
+        NONE,
+        COMPILED,
+        LOADED
+    }
 
-        private static boolean isLoaded() {
+    /** Tests lazily, once, whether the library compiles and loads. A compiler may lack the C headers. */
+    private static final class Trial {
+        static final Support RESULT = Files.isDirectory(Path.of("/proc/self")) ? run() : Support.NONE;
+
+        private static Support run() {
             try {
                 Path directory = Files.createTempDirectory("holdfast-clock");
                 try {
                     ProcessBuilder shell = new ProcessBuilder("/bin/sh", "-c", ":").redirectErrorStream(true);
                     shell.environment().putAll(in(directory).environment());
                     // The loader prints a warning if it cannot load the library, and then continues without it.
-                    return shell.start().getInputStream().readAllBytes().length == 0;
+                    return shell.start().getInputStream().readAllBytes().length == 0
+                            ? Support.LOADED
+                            : Support.COMPILED;
                 } finally {
                     try (Stream<Path> files = Files.list(directory)) {
                         for (Path file : files.toList()) {
@@ -62,10 +70,10 @@ public final class WallClock {
                     Files.delete(directory);
                 }
             } catch (IOException e) {
-                return false;
+                return Support.NONE;
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                return false;
+                return Support.NONE;
             }
         }
     }

@@ -87,6 +87,32 @@ class NodeIT {
     }
 
     @Test
+    void aServerThatExitsIsReportedWithItsLog() {
+        String startsOnce = "if mkdir /started; then exec redis-server --protected-mode no; fi; echo broken; exit 3";
+        try (Node node = redis("sh", "-c", startsOnce).start()) {
+            node.kill();
+            assertThatThrownBy(node::restart).hasMessageContainingAll("exited with status 3", "broken");
+        }
+        try (Node node = redis("--no-such-option", "yes")) {
+            assertThatThrownBy(node::start)
+                    .hasStackTraceContaining("exited with status 1")
+                    .hasStackTraceContaining("no-such-option");
+        }
+    }
+
+    @Test
+    void theSwitchSelectsThePublishedPort() {
+        String property = "holdfast.tck.published-ports";
+        String before = System.getProperty(property, "false");
+        System.setProperty(property, "true");
+        try (Node node = redis().start()) {
+            assertThat(node.address()).isEqualTo(node.published());
+        } finally {
+            System.setProperty(property, before);
+        }
+    }
+
+    @Test
     void powerLossDiscardsUnsyncedWrites() throws Exception {
         Assumptions.assumeTrue(Disk.unavailableReason().isEmpty(), Disk.unavailableReason());
         try (Node synced =
@@ -130,8 +156,8 @@ class NodeIT {
         try (Node primary = redis().named("primary");
                 Node replica = redis("--repl-timeout", "60").named("replica")) {
             Node.startTogether(List.of(primary, replica));
-            String at =
-                    primary.address().getHostString() + " " + primary.address().getPort();
+            String at = primary.internalAddress().getHostString() + " "
+                    + primary.internalAddress().getPort();
             assertThat(send(replica.address(), "REPLICAOF " + at)).isEqualTo("+OK");
             while (!send(replica.address(), "EXISTS k").equals(":1")) {
                 assertThat(send(primary.address(), "SET k v")).isEqualTo("+OK");
