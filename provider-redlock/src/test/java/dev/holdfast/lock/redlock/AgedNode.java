@@ -2,24 +2,53 @@ package dev.holdfast.lock.redlock;
 
 import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.Jedis;
 
 /**
- * A node whose clock is moved forward after every start, so that its uptime exceeds max-lease and tests need not wait
- * for the restart guard. Shifting the clock needs a C compiler on this machine, or the library in the image.
+ * A node whose uptime exceeds max-lease after every start, so that the restart guard lets it vote. The node either moves
+ * its server's clock forward, which needs Linux and a C compiler, or waits.
  */
 final class AgedNode implements ServerNode {
     /** Longer than the max-lease of these tests. */
     private static final Duration STEP = Duration.ofSeconds(110);
 
     private final Node node;
+    private final @Nullable Duration awaitedMaxLease;
     private Duration ahead = Duration.ZERO;
 
-    AgedNode(Node node) {
+    private AgedNode(Node node, @Nullable Duration awaitedMaxLease) {
         this.node = node;
-        age();
+        this.awaitedMaxLease = awaitedMaxLease;
+        passGuard();
+    }
+
+    static AgedNode byClock(Node node) {
+        return new AgedNode(node, null);
+    }
+
+    static AgedNode byWaiting(Node node, Duration maxLease) {
+        return new AgedNode(node, maxLease);
+    }
+
+    private void passGuard() {
+        if (awaitedMaxLease == null) {
+            age();
+            return;
+        }
+        try (Jedis admin = RedlockHarness.admin(node.published())) {
+            Wait.until("the uptime exceeds max-lease", () -> uptimeSeconds(admin) > awaitedMaxLease.toSeconds());
+        } catch (Exception e) {
+            throw new IllegalStateException("Cannot read the uptime of " + node.name(), e);
+        }
+    }
+
+    private static long uptimeSeconds(Jedis admin) {
+        return Long.parseLong(admin.info("server").replaceFirst("(?s).*uptime_in_seconds:(\\d+).*", "$1"));
     }
 
     /** Adds more than max-lease to the server's uptime. */
@@ -50,12 +79,16 @@ final class AgedNode implements ServerNode {
     @Override
     public void restart() {
         node.restart();
-        age();
+        passGuard();
     }
 
     @Override
     public void restartEmpty() {
         node.restartEmpty();
+        if (awaitedMaxLease != null) {
+            passGuard();
+            return;
+        }
         // The process must start after its predecessor by their clocks, or it looks like one that took over the
         // address.
         age();

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.params.SetParams;
 
-/** Independent Redis servers in containers, aged so that they vote at once. */
+/** Independent Redis servers in containers, aged so that they vote at once. See {@link NeedsClockShift}. */
 final class RedisNodes implements AutoCloseable {
     /** Longer than every lease in these tests. */
     private static final String MAX_LEASE = "100s";
@@ -30,7 +30,7 @@ final class RedisNodes implements AutoCloseable {
     private RedisNodes(List<Node> nodes) {
         this.nodes = nodes;
         Node.start(nodes);
-        aged = nodes.stream().map(AgedNode::new).toList();
+        aged = nodes.stream().map(AgedNode::byClock).toList();
     }
 
     /** Starts servers with the given command-line settings. */

@@ -5,10 +5,12 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.redis.client.RedisNames;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Injection;
+import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.tck.process.WallClock;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,8 +32,12 @@ final class RedlockHarness implements Harness {
     /** Keeps the shortest lease below the short leases of the TCK. */
     private static final String NODE_TIMEOUT = "25ms";
 
-    /** Longer than the longest lease of the TCK. */
-    private static final String MAX_LEASE = "100s";
+    /** The smoke tier waits even if it could shift the clocks, so that it runs the same way on every machine. */
+    private static final boolean WAITS_FOR_GUARD =
+            "smoke".equals(System.getProperty(Profile.PROPERTY)) || !WallClock.canBeCompiled();
+
+    /** The TCK needs leases of 10 s, and uses longer ones if the provider allows them. */
+    private static final int MAX_LEASE_SECONDS = WAITS_FOR_GUARD ? 10 : 100;
 
     private final String configuration;
     private final List<Node> nodes;
@@ -44,7 +50,11 @@ final class RedlockHarness implements Harness {
                         RedisNodes.container(settings).named("node " + (i + 1)).withDisk("/data"))
                 .toList();
         Node.start(nodes);
-        aged = nodes.stream().<ServerNode>map(AgedNode::new).toList();
+        aged = nodes.stream()
+                .<ServerNode>map(node -> WAITS_FOR_GUARD
+                        ? AgedNode.byWaiting(node, Duration.ofSeconds(MAX_LEASE_SECONDS))
+                        : AgedNode.byClock(node))
+                .toList();
     }
 
     /** Returns the server's wall clock in milliseconds. */
@@ -77,7 +87,7 @@ final class RedlockHarness implements Harness {
         return LinkRoute.to(new RedlockLockProvider(), nodes, addresses -> {
             LockOptions.Builder options = LockOptions.builder("redlock")
                     .option("node-timeout", NODE_TIMEOUT)
-                    .option("max-lease", MAX_LEASE);
+                    .option("max-lease", MAX_LEASE_SECONDS + "s");
             addresses.forEach(at -> options.host(at.getHostString(), at.getPort()));
             return options;
         });
@@ -114,7 +124,7 @@ final class RedlockHarness implements Harness {
                 .map(node -> node.published().getHostString() + ":"
                         + node.published().getPort())
                 .collect(Collectors.joining(
-                        ",", "redlock://", "?node-timeout=" + NODE_TIMEOUT + "&max-lease=" + MAX_LEASE));
+                        ",", "redlock://", "?node-timeout=" + NODE_TIMEOUT + "&max-lease=" + MAX_LEASE_SECONDS + "s"));
     }
 
     @Override
