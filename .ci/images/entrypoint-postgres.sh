@@ -6,12 +6,13 @@ case "$1" in -*) set -- postgres "$@" ;; esac
 if [ "$(id -u)" = 0 ]; then
   chown -R postgres:postgres "$PGDATA"
   chmod 700 "$PGDATA"
-  # shellcheck disable=SC2016 # expanded by the inner shell
-  exec su -p postgres -c 'exec "$0" "$@"' -- "$0" "$@"
+  exec chroot --userspec=postgres --skip-chdir / "$0" "$@"
 fi
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
   [ -n "$POSTGRES_PASSWORD" ] || { echo "set POSTGRES_PASSWORD" >&2; exit 1; }
-  cp -a /usr/share/postgresql-template/. "$PGDATA"
+  initdb --no-sync --auth=trust >/dev/null
+  echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
+  echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
   {
     echo "ALTER ROLE postgres PASSWORD '$POSTGRES_PASSWORD'"
     [ "${POSTGRES_DB:-postgres}" = postgres ] || echo "CREATE DATABASE \"$POSTGRES_DB\""

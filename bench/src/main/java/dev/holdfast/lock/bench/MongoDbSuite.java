@@ -6,7 +6,7 @@ import com.mongodb.client.MongoClients;
 import com.mongodb.client.MongoDatabase;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.testing.StandaloneMongo;
 import java.util.List;
 import java.util.Map;
 import net.javacrumbs.shedlock.provider.mongo.MongoLockProvider;
@@ -54,12 +54,7 @@ final class MongoDbSuite implements Suite {
 
     @Override
     public List<Node> nodes() {
-        return List.of(Node.of(
-                "mongo",
-                "mongo:8.0",
-                27017,
-                Ready.answering("GET / HTTP/1.0\r\n\r\n", "HTTP"),
-                container -> container.withCommand("mongod --bind_ip_all --quiet --replSet rs")));
+        return List.of(StandaloneMongo.node("mongod --bind_ip_all --quiet --replSet rs"));
     }
 
     @Override

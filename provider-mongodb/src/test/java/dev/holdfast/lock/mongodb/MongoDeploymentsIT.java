@@ -82,15 +82,7 @@ class MongoDeploymentsIT {
     void aShardedClusterLocksButClaimsNoFault() throws Exception {
         try (TestServers shard = TestServers.replicaSet(
                         Duration.ofSeconds(5), TestServers.withArguments("--configsvr --port 27017"), "");
-                Node router = Node.of(
-                                "mongo",
-                                TestServers.IMAGE,
-                                TestServers.PORT,
-                                TestServers.READY,
-                                container -> container
-                                        .withNetwork(
-                                                shard.nodes().get(0).container().getNetwork())
-                                        .withCommand("mongos --bind_ip_all --configdb rs/mongo0:27017"))
+                Node router = shard.node("router", "mongos --bind_ip_all --configdb rs/mongo0:27017")
                         .start();
                 MongoClient admin = TestServers.connect(router.published())) {
             admin.getDatabase("admin").runCommand(new Document("transitionFromDedicatedConfigServer", 1));

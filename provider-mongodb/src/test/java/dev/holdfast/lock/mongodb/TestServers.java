@@ -7,7 +7,7 @@ import com.mongodb.client.MongoClients;
 import com.mongodb.client.MongoDatabase;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.testing.StandaloneMongo;
 import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -25,11 +25,6 @@ import org.testcontainers.containers.Network;
 
 /** A replica set or a standalone server in containers, whose hosts are named {@code mongo0}, {@code mongo1}, …. */
 final class TestServers implements AutoCloseable {
-    static final String IMAGE = "mongo:8.0";
-    static final int PORT = 27017;
-    /** MongoDB answers a browser with a notice. */
-    static final Ready READY = Ready.answering("GET / HTTP/1.0\r\n\r\n", "HTTP");
-
     private static final String COMMAND = "mongod --bind_ip_all --quiet --wiredTigerCacheSizeGB 0.25"
             + " --setParameter enableTestCommands=1 --setParameter diagnosticDataCollectionEnabled=false";
 
@@ -42,21 +37,18 @@ final class TestServers implements AutoCloseable {
     private TestServers(int size, boolean replicated, UnaryOperator<Node> customize) throws IOException {
         this.replicated = replicated;
         nodes = IntStream.range(0, size)
-                .mapToObj(i -> Node.of(
-                                "mongo",
-                                IMAGE,
-                                PORT,
-                                READY,
-                                container -> container
-                                        .withNetwork(network)
-                                        .withNetworkAliases("mongo" + i)
-                                        .withEnv("RES_OPTIONS", "timeout:1 attempts:1")
-                                        .withCommand(COMMAND + (replicated ? " --replSet rs --oplogSize 32" : "")))
-                        .named("mongo" + i))
+                .mapToObj(i -> node("mongo" + i, COMMAND + (replicated ? " --replSet rs --oplogSize 32" : "")))
                 .map(customize)
                 .toList();
         Node.startTogether(nodes);
         nodes.forEach(node -> admins.put(node, connect(node.published())));
+    }
+
+    /** Returns a process on the servers' network that has not been started. */
+    Node node(String host, String command) {
+        Node node = StandaloneMongo.node(command).named(host);
+        node.container().withNetwork(network).withNetworkAliases(host).withEnv("RES_OPTIONS", "timeout:1 attempts:1");
+        return node;
     }
 
     static TestServers standalone(UnaryOperator<Node> customize) throws IOException {

@@ -52,8 +52,9 @@ class MySqlFailoverIT {
                 "--enforce-gtid-consistency=ON",
                 "--binlog-ignore-db=unlogged",
                 "--plugin-load-add=semisync_source.so;semisync_replica.so",
-                "--rpl-semi-sync-replica-enabled=ON",
-                "--rpl-semi-sync-source-timeout=4294967295");
+                // The image passes all options to --initialize, which loads no plugin.
+                "--loose-rpl-semi-sync-replica-enabled=ON",
+                "--loose-rpl-semi-sync-source-timeout=4294967295");
     }
 
     @AfterEach

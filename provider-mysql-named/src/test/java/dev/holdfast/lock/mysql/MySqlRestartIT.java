@@ -4,6 +4,7 @@ import static dev.holdfast.lock.mysql.Clients.open;
 import static dev.holdfast.lock.mysql.Clients.request;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.abort;
 
 import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.Lease;
@@ -11,6 +12,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.Require;
+import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -80,7 +82,11 @@ class MySqlRestartIT {
                     }
                 }
             }
-            server.node().losePower();
+            try {
+                server.node().losePower();
+            } catch (MissingHook e) {
+                abort(e.getMessage());
+            }
             server.node().restart();
             assertThat(server.queryNumber("SELECT MAX(token) FROM holdfast_token"))
                     .as("the counter after the crash")

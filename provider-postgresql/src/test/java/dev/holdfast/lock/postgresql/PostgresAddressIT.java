@@ -12,10 +12,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a client follows its host name to a new address. Only a new JVM can be given a hosts file. */
 @Tag("full")
+@EnabledOnOs(value = OS.LINUX, disabledReason = "needs Linux, for a second loopback address")
 class PostgresAddressIT extends SchemaPerTest {
     @Test
     void newConnectionsResolveTheNameAgain(@TempDir Path directory) throws Exception {

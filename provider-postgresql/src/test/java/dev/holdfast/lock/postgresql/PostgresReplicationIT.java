@@ -209,7 +209,7 @@ class PostgresReplicationIT {
     @Test
     void anotherClusterAtTheAddressIsRefusedUntilTheKnownOneStaysAway() throws Exception {
         TestServer known = closeLater(TestServer.start());
-        TestServer other = closeLater(TestServer.startNewCluster());
+        TestServer other = closeLater(TestServer.start());
         AtomicReference<TestServer> current = new AtomicReference<>(known);
         Link link = closeLater(Link.to(() -> current.get().node().address()));
         LockBackend backend = backend(TestServer.options(link.address()));

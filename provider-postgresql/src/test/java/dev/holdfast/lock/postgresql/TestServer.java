@@ -45,14 +45,6 @@ final class TestServer implements AutoCloseable {
         return new TestServer(node(Map.of(), "true", settings).start());
     }
 
-    /** Starts a server with a system identifier of its own, even if the image contains an initialized cluster. */
-    static TestServer startNewCluster() {
-        String initdb =
-                "chown postgres $PGDATA && echo %s >/tmp/password && su -p postgres -c 'initdb -N --pwfile=/tmp/password'";
-        return new TestServer(node(Map.of(), initdb.formatted(PASSWORD), "listen_addresses=0.0.0.0")
-                .start());
-    }
-
     /** Starts a server whose clock can jump and whose disk can lose power. */
     static TestServer withFaults(@Nullable Network network) {
         Node node = node(Map.of(), "true", "max_connections=500");

@@ -58,7 +58,7 @@ public final class NamedServers implements AutoCloseable {
         try {
             relay = new Relay(new ServerSocket(old == null ? 0 : old.listener.getLocalPort(), 50, address), server);
         } catch (BindException e) {
-            return abort("This system has no loopback address " + address);
+            return abort("needs Linux, for a second loopback address");
         }
         relays.put(name, relay);
         resolve(name, address);
