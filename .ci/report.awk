@@ -1,10 +1,11 @@
 # Sums the test reports and compares them with .ci/expected-tests. The files are the output of plan.awk, expected-tests
 # and the reports.
-#   -v tiers="A B"      the tiers that have run: smoke, regression, both, or full
+#   -v tiers="A B"      the tiers that have run: unit, smoke, regression, both, or full
 #   -v maven=STATUS     Maven's exit status
 #   -v maven_log=FILE   Maven's output
-#   -v injects=1        all faults can be injected here, so the skip limits apply
+#   -v strict=1         the machine must be able to run every test, and the skip limits apply
 #   -v variables=TEXT   the environment variables that a container test needs
+#   -v ports_option=TEXT  the option that it needs
 # Prints each problem, then "N passed, N failed, N skipped"; exits with 1 if there was a problem.
 
 FILENAME == ARGV[1] {
@@ -22,7 +23,7 @@ FILENAME == ARGV[2] {
   due = (tiers ~ /smoke|full/ ? $3 : 0) + (tiers ~ /regression|full/ ? $4 : 0)
   if (!due || !($1 in running) || (($1, $2) in omitted)) next
   minimum[$1, $2] = due
-  if (NF == 5 && injects) skip_limit[$1, $2] = $5
+  if (NF == 5 && strict) skip_limit[$1, $2] = $5
   next
 }
 
@@ -42,6 +43,12 @@ FILENAME == ARGV[2] {
 /<skipped message="(TIER|ENGINE|SOAK): / { skipped-- }
 /<skipped/ && /(NO_HOOK|NOT_INJECTABLE): / { not_injected[module, class]++ }
 
+# A test that this machine cannot run says so in its reason.
+/<skipped/ && match($0, /needs (root|Linux)[^"<,;&]*/) {
+  unmet[module ": " substr($0, RSTART, RLENGTH)]++
+  incomplete[module, class] = incomplete[module, "*"] = 1
+}
+
 /<testcase / { test = attribute("name") }
 /^ *<(failure|error)[ >]/ && ++failures_in[module, class] <= 3 {
   in_failure = 1; cause = ""
@@ -52,7 +59,7 @@ FILENAME == ARGV[2] {
     sub(/^[^:]*: /, variables, command)
   } else command = command_for_class()
   wrong(module ": " class (test == "" ? "" : "." plain(test)) ": " plain(message == "" ? attribute("type") : message))
-  print "  report: " FILENAME "\n  repeat: " command
+  print "  report: " FILENAME "\n  repeat: " command ports_option
 }
 in_failure && /^Caused by: / { cause = substr($0, 12, 500) }
 in_failure && /<\/(failure|error|testcase)>/ {
@@ -107,7 +114,7 @@ function check_counts(    key, field, subject) {
     split(key, field, SUBSEP)
     subject = field[1] (field[2] == "*" ? "" : ": " field[2])
     if (!(key in count)) wrong(subject " has no test report")
-    else if (count[key] < minimum[key]) wrong(subject " ran " count[key] " tests; " ARGV[2] " requires " minimum[key])
+    else if (count[key] < minimum[key] && !(key in incomplete)) wrong(subject " ran " count[key] " tests; " ARGV[2] " requires " minimum[key])
     if ((key in skip_limit) && not_injected[key] > skip_limit[key]) wrong(subject " skipped " not_injected[key] " checks for lack of a hook or an injectable fault; " ARGV[2] " allows " skip_limit[key])
   }
 }
@@ -117,6 +124,11 @@ END {
     split(key, field, SUBSEP)
     wrong(field[1] ": " field[2] " has " (failures_in[key] - 3) " more failures in its report")
   }
+  for (key in unmet) {
+    if (strict) wrong(key "; --strict does not allow the " unmet[key] " skipped tests")
+    else print "SKIPPED: " key " (" unmet[key] " tests)" | "sort"
+  }
+  close("sort")
   for (i = 3; i < ARGC; i++) if (!(ARGV[i] in header)) wrong(ARGV[i] " is not a complete report")
   for (module in running) if (module ~ /^provider-/ && !(module in has_tck)) wrong(module " has no TCK class in " ARGV[2])
   # After a failure Maven skips the dependent modules, so their counts mean nothing.

@@ -31,7 +31,7 @@ jobs:
     needs: plan
     name: ${{ matrix.run }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     strategy:
       fail-fast: false
       matrix:
@@ -48,12 +48,43 @@ jobs:
         env:
           RUN: ${{ matrix.run }}
         run: |
-          if [ "$RUN" != gate ]; then set -- --full "$RUN"; fi
+          if [ "$RUN" = gate ]; then set -- --gate; else set -- --full "$RUN"; fi
           sudo --preserve-env=JAVA_HOME .ci/run "$@"
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
           name: reports-${{ matrix.run }}
+          path: |
+            verify-*.log
+            **/target/*-reports
+            **/target/holdfast-tck
+
+  # The README's commands as users run them: on a current JDK, and without root or a C compiler.
+  user:
+    name: JDK ${{ matrix.java }} ${{ matrix.options }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - java: 21
+            options: ''
+          - java: 25
+            options: --gate --published-ports
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: ${{ matrix.java }}
+      - run: sudo rm /usr/bin/cc
+      - run: ./holdfast demo
+      - run: ./verify ${{ matrix.options }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: reports-jdk-${{ matrix.java }}
           path: |
             verify-*.log
             **/target/*-reports

@@ -18,6 +18,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -25,6 +27,7 @@ import org.testcontainers.containers.GenericContainer;
 
 /** SIGKILL to {@code holdfast run} ends its program and the program's descendants. */
 @Timeout(180)
+@EnabledOnOs(value = OS.LINUX, disabledReason = "needs Linux, for /proc")
 class KilledRunIT {
     /** Each process writes its ID to the file of its name, and ignores SIGTERM. */
     private static final String TREE = """

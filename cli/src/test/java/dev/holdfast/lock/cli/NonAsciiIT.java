@@ -7,12 +7,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Passes bytes to the CLI jar under {@code env -i}. {@link RunIT} shows that they select the right lock. */
+@EnabledOnOs(value = OS.LINUX, disabledReason = "needs Linux, for /proc")
 class NonAsciiIT {
     @TempDir
     private Path directory;

@@ -279,7 +279,7 @@ class ZooKeeperOtherEnsembleIT {
 
     private static void resolveMember(NamedServers names, Ensemble ensemble) throws IOException {
         if (address(ensemble).getAddress().isLoopbackAddress()) {
-            abort("The containers' own addresses are not reachable");
+            abort("needs Linux without published ports, to reach the containers' own addresses");
         }
         names.resolve("member", address(ensemble).getAddress());
     }

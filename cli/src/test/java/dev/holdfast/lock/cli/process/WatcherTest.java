@@ -23,7 +23,7 @@ class WatcherTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "needs Linux, for /proc")
     void theProgramNeverRunsIfTheJvmDiesBeforeTheWatcherKnowsIt() throws Exception {
         Watcher watcher = Watcher.start(true);
         Process program = startBehindGate(watcher, "touch ran");
