@@ -27,6 +27,7 @@ import java.util.logging.Level;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -118,6 +119,7 @@ class RealTimeIT {
     /** Clients, threads, short waits, interrupts and closes, all at once: no lost update, rising tokens, nothing left. */
     @ParameterizedTest
     @ValueSource(strings = {"true", "false"})
+    @Timeout(60)
     void noUpdateIsLostUnderContention(String fair) throws Exception {
         long seed = 1;
         String uri = "memory://contention-" + fair + "?fair=" + fair;
@@ -137,7 +139,7 @@ class RealTimeIT {
             for (int t = 0; t < threads; t++) {
                 Random random = new Random(seed + running.size());
                 Thread thread = new Thread(() -> {
-                    while (System.nanoTime() - end < 0) {
+                    while (System.nanoTime() - end < 0 || grants.get() <= 1000) {
                         if (random.nextInt(50) == 0) {
                             Thread.currentThread().interrupt();
                         }
@@ -224,7 +226,7 @@ class RealTimeIT {
         logger.addHandler(handler);
         try (LockClient client = LockProviders.open("memory://forgotten");
                 LockClient other = LockProviders.open("memory://forgotten")) {
-            assertThat(client.tryAcquire(X.lease(Duration.ofMillis(300)))).isPresent();
+            assertThat(client.tryAcquire(X.lease(Duration.ofSeconds(6)))).isPresent();
             CompletableFuture<Lease> next = new CompletableFuture<>();
             Thread waiter = new Thread(() -> {
                 try {
