@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.FaultCheck;
+import dev.holdfast.lock.testing.Machine;
 import java.nio.file.Path;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,7 @@ class MySqlClaimsIT {
             value = Fault.class,
             names = {"SERVER_RESTART", "POWER_LOSS", "CONNECTION_RESET"})
     void falseExclusionClaimIsDetected(Fault fault, @TempDir Path reports) {
+        Machine.assumeInjectable(fault);
         assertThat(FaultCheck.run(
                         FaultCheck.claiming(Objects.requireNonNull(servers), Property.EXCLUSION, fault),
                         fault,

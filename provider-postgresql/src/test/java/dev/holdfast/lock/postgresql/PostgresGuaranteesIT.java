@@ -13,6 +13,7 @@ import dev.holdfast.lock.Property;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.tck.FaultCheck;
 import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.testing.Machine;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -89,6 +90,7 @@ class PostgresGuaranteesIT {
     @ParameterizedTest
     @ValueSource(strings = {"FAILOVER", "CLOCK_JUMP"})
     void falseExclusionClaimIsDetected(Fault fault, @TempDir Path reports) {
+        Machine.assumeInjectable(fault);
         try (PostgresHarness servers = PostgresHarness.withFailover()) {
             assertThat(FaultCheck.run(FaultCheck.claiming(servers, Property.EXCLUSION, fault), fault, reports))
                     .hasValueSatisfying(

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.FaultCheck;
+import dev.holdfast.lock.testing.Machine;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,6 +55,7 @@ class RedisClaimsIT {
         "TOKEN_ORDER, MEMORY_PRESSURE",
     })
     void aClaimWithACounterexampleFails(Property property, Fault fault) throws Exception {
+        Machine.assumeInjectable(fault);
         assertThat(FaultCheck.run(FaultCheck.claiming(servers(), property, fault), fault, reports))
                 .hasValueSatisfying(
                         message -> assertThat(message).contains(property + " under " + fault + " is claimed, and "));
@@ -65,6 +67,7 @@ class RedisClaimsIT {
             mode = EnumSource.Mode.EXCLUDE,
             names = {"CLIENT_CRASH", "CLIENT_PAUSE", "NODE_LOSS", "NODE_PARTITION"})
     void aFaultThatIsNotInjectedFails(Fault fault) throws Exception {
+        Machine.assumeInjectable(fault);
         assertThat(FaultCheck.run(FaultCheck.ignoring(servers(), fault), fault, reports))
                 .hasValueSatisfying(message -> assertThat(message).contains("not injected: "));
     }

@@ -2,6 +2,7 @@ package dev.holdfast.lock.zookeeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
@@ -9,6 +10,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
+import dev.holdfast.lock.testing.Machine;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +39,7 @@ class ZooKeeperPauseIT extends EnsembleFixture {
 
     @Test
     void leaseGrantedAfterAPauseEndsBeforeTheLeaderCanExpireTheSession() throws Exception {
+        Machine.assumeInjectable(Fault.NODE_PARTITION);
         Node follower = ensemble.follower();
         try (TakerProcess paused = startOn(follower);
                 LockClient other =

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.cli.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.lock.cli.Processes;
 import java.nio.file.Path;
@@ -34,6 +35,8 @@ class WatcherTest {
 
     @Test
     void killsTheTreeOnASystemWithoutProcAndSetsid() throws Exception {
+        Process lookup = new ProcessBuilder("sh", "-c", "command -v ps && command -v pgrep").start();
+        assumeTrue(lookup.waitFor() == 0, "needs Linux with procps, or macOS");
         Watcher watcher = Watcher.start(false);
         Process program = startBehindGate(watcher, "(sleep 300 & echo $! >grandchild; wait) & wait");
         watcher.watch(program.pid());

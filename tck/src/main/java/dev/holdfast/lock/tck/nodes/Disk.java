@@ -54,9 +54,9 @@ final class Disk implements AutoCloseable {
         List<String> missing = new ArrayList<>(List.of("losetup", "mkfs.ext4", "mount", "umount", "perl"));
         missing.removeIf(Host::hasProgram);
         if (!missing.isEmpty()) {
-            return "it needs " + String.join(", ", missing);
+            return "it needs Linux with " + String.join(" and ", missing);
         }
-        return Files.exists(Path.of("/dev/loop-control")) ? "" : "it needs loop devices";
+        return Files.exists(Path.of("/dev/loop-control")) ? "" : "it needs Linux with loop devices";
     }
 
     Disk() throws IOException {
