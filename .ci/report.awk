@@ -10,6 +10,7 @@
 
 FILENAME == ARGV[1] {
   if ($1 == "run") running[$2] = 1
+  if ($1 == "run" && tiers == "unit" && $3 ~ /Test$/) minimum[$2, "*"] = 1
   if ($1 == "omit") omitted[$2, "*"] = omitted[$2, $3] = 1
   if ($1 == "full" && tiers == "full") minimum[$2, $3] = 0
   next

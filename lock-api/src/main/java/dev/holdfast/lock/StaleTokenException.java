@@ -22,9 +22,9 @@ public final class StaleTokenException extends LockException {
     public StaleTokenException(String resource, long token, long highest) {
         super(
                 token == highest
-                        ? "%s: token %d was already used by another acquisition"
+                        ? "%s: token %s was already used by another acquisition"
                                 .formatted(Names.printable(resource), token)
-                        : "%s: token %d is older than %d, the newest one seen"
+                        : "%s: token %s is older than %s, the newest one seen"
                                 .formatted(Names.printable(resource), token, highest),
                 null);
         this.token = token;

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal;
 
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
@@ -38,6 +39,7 @@ public final class Durations {
         }
         return millis % 1000 == 0
                 ? millis / 1000 + " s"
-                : millis / 1000 + "." + "%03d".formatted(millis % 1000).replaceAll("0+$", "") + " s";
+                : millis / 1000 + "."
+                        + String.format(Locale.ROOT, "%03d", millis % 1000).replaceAll("0+$", "") + " s";
     }
 }

@@ -149,7 +149,7 @@ public interface NemesisChecks {
             CheckContext ctx, NemesisRun run, long seed, String property, Duration length, Action body)
             throws Exception {
         ctx.setSeed(seed);
-        String replay = "-D%s=%d -D%s=%s"
+        String replay = "-D%s=%s -D%s=%s"
                 .formatted(SEED_PROPERTY, seed, property, length.toString().substring(2));
         if (!ctx.clock().isVirtual()) {
             LOGGER.log(System.Logger.Level.INFO, "Random faults: replay with {0}", replay);
