@@ -175,6 +175,21 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Ends this lease as lost, because a resource has rejected it in favour of another holder. The client treats the loss
+     * like any other, with the cause {@link LeaseLoss.Cause#REVOKED}: reentrant leases end too, and listeners are called.
+     * The lock is released in the background. Has no effect unless the lease is held.
+     *
+     * @param detail the reason, for the log and {@link LeaseLoss#detail()}
+     */
+    public void reportLoss(String detail) {
+        try {
+            handle.reportLoss(Objects.requireNonNull(detail, "detail"));
+        } finally {
+            Reference.reachabilityFence(this);
+        }
+    }
+
+    /**
      * Releases the lock if this lease still holds it. Another owner's lock is never affected. A lock with reentrant
      * leases becomes free when the last of them is released.
      *

@@ -15,7 +15,7 @@ public record LeaseLoss(Cause cause, String detail) {
         EXPIRED,
         /** {@link LockRequest#maxHold} was reached. */
         MAX_HOLD,
-        /** The server reports that this acquisition no longer owns the lock. */
+        /** The server, or {@linkplain Lease#reportLoss a resource}, reports that this acquisition no longer owns the lock. */
         REVOKED,
         /** The session or connection that held the lock has ended, or the client was closed. */
         SESSION_ENDED,

@@ -393,6 +393,11 @@ public final class LockClient implements AutoCloseable {
         engine.admin().raiseTokensAbove(floor);
     }
 
+    /** Returns the {@linkplain LockOptions#NAMESPACE namespace} of this client's locks. */
+    public String namespace() {
+        return engine.config().options().option(LockOptions.NAMESPACE.name()).orElse(LockOptions.NAMESPACE.fallback());
+    }
+
     /**
      * Returns the effective guarantees, according to the latest probe of the servers. Until a
      * {@linkplain LockOptions#LAZY_CONNECT lazy} client has connected, they claim no fault tolerance, fencing or fairness.

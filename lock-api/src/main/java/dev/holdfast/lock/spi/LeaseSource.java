@@ -49,6 +49,11 @@ public interface LeaseSource {
         return CompletableFuture.completedFuture(release());
     }
 
+    /** See {@link Lease#reportLoss}. The default implementation only releases the lock. */
+    default void reportLoss(String detail) {
+        var unused = releaseAsync();
+    }
+
     /** See {@link Lease#isShared()}. */
     default boolean isShared() {
         return false;

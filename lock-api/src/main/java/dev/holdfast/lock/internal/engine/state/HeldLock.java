@@ -78,6 +78,7 @@ public final class HeldLock extends Repairable {
 
     private volatile @Nullable Throwable renewalFailure;
     private volatile boolean deferred;
+    private volatile boolean rejectedByResource;
 
     // Maintained by the RenewalSchedule.
     int scheduleIndex = RenewalSchedule.NOT_SCHEDULED;
@@ -195,6 +196,16 @@ public final class HeldLock extends Repairable {
         if (end(State.LOST, reason)) {
             releaser.finishOrRepair(this);
         }
+    }
+
+    /** Ends the hold as lost on the word of a resource. The server may still keep the lock for this owner. */
+    void loseToResource(String detail) {
+        rejectedByResource = true;
+        lose(new LeaseLoss(LeaseLoss.Cause.REVOKED, detail));
+    }
+
+    public boolean wasRejectedByResource() {
+        return rejectedByResource;
     }
 
     /**

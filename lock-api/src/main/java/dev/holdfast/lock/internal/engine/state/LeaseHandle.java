@@ -134,6 +134,14 @@ public final class LeaseHandle implements LeaseSource {
         });
     }
 
+    /** Ends the hold as lost, if this lease still has it. */
+    @Override
+    public void reportLoss(String detail) {
+        if (state() == LeaseState.HELD) {
+            lock.loseToResource(Names.printable(detail));
+        }
+    }
+
     /** Releases this lease. Only the first call has an effect. */
     @Override
     public ReleaseOutcome release() {

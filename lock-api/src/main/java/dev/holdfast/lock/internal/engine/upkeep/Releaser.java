@@ -173,7 +173,7 @@ public final class Releaser implements HoldFinisher {
     public void finishInBackground(HeldLock lock) {
         renewer.stop(lock);
         LeaseLoss loss = lock.wasClosedWithClient() ? null : lock.loss();
-        boolean revoked = loss != null && loss.cause() == LeaseLoss.Cause.REVOKED;
+        boolean revoked = loss != null && loss.cause() == LeaseLoss.Cause.REVOKED && !lock.wasRejectedByResource();
         boolean goneFromServer = revoked
                 || (loss != null && loss.cause() == LeaseLoss.Cause.SESSION_ENDED && !lock.wasClosedUnderBody());
         lock.callListeners();
