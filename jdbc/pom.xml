@@ -9,7 +9,7 @@
 
   <artifactId>holdfast-jdbc</artifactId>
   <name>Holdfast JDBC guard</name>
-  <description>A fencing token guard for the tables of any JDBC database.</description>
+  <description>Fenced transactions, and a fencing token guard for the tables of any JDBC database.</description>
 
   <dependencies>
     <dependency>

@@ -1,4 +1,4 @@
-/** Fencing for the tables of any JDBC database, with the tokens of any lock provider. */
+/** Fencing in a JDBC database, for any lock provider: of whole transactions, or of single rows with tokens. */
 @NullMarked
 package dev.holdfast.lock.jdbc;
 

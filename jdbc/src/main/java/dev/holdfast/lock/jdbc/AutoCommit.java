@@ -1,0 +1,54 @@
+package dev.holdfast.lock.jdbc;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Objects;
+import javax.sql.DataSource;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+
+/** Runs statements in auto-commit mode, in which a process that pauses keeps no row locked. */
+final class AutoCommit {
+    private static final String SERIALIZATION_FAILURE = "40001";
+    private static final int MAX_ATTEMPTS = 10;
+
+    interface Work {
+        void run(Connection connection) throws SQLException;
+    }
+
+    private AutoCommit() {}
+
+    /** Borrows a connection for the work, and restores its mode afterwards. */
+    static void run(DataSource source, Work work) throws SQLException {
+        // This proxy would return the connection of the caller's transaction, which a change of mode commits.
+        DataSource pool = source instanceof TransactionAwareDataSourceProxy proxy
+                ? Objects.requireNonNull(proxy.getTargetDataSource())
+                : source;
+        try (Connection connection = pool.getConnection()) {
+            boolean manual = !connection.getAutoCommit();
+            if (manual) {
+                connection.setAutoCommit(true);
+            }
+            try {
+                retryConflicts(connection, work);
+            } finally {
+                if (manual && !connection.isClosed()) {
+                    connection.setAutoCommit(false);
+                }
+            }
+        }
+    }
+
+    /** Repeats only a statement that the database has rolled back, and never one whose outcome is unknown. */
+    private static void retryConflicts(Connection connection, Work work) throws SQLException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                work.run(connection);
+                return;
+            } catch (SQLException e) {
+                if (attempt == MAX_ATTEMPTS || !SERIALIZATION_FAILURE.equals(e.getSQLState())) {
+                    throw e;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,98 @@
+package dev.holdfast.lock.jdbc;
+
+import dev.holdfast.lock.LockConfigurationException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.List;
+import java.util.Set;
+import javax.sql.DataSource;
+import org.springframework.jdbc.UncategorizedSQLException;
+import org.springframework.jdbc.support.SQLExceptionSubclassTranslator;
+
+/** The definition of the table {@code holdfast_fence}, and the differences between the supported databases. */
+final class FenceTable {
+    static final String DDL = "CREATE TABLE IF NOT EXISTS holdfast_fence"
+            + " (lock_key VARCHAR(64) NOT NULL PRIMARY KEY, claim_id VARCHAR(100) NOT NULL)";
+
+    /** The SQL states of PostgreSQL, of MySQL and H2, and two more of H2. */
+    private static final Set<String> MISSING_TABLE = Set.of("42P01", "42S02", "42S03", "42S04");
+
+    private FenceTable() {}
+
+    /** Returns the statement that inserts or overwrites a row atomically, and refuses an unsupported database. */
+    static String upsert(Connection connection) throws SQLException {
+        String insert = "INSERT INTO holdfast_fence (lock_key, claim_id) VALUES (?, ?)";
+        String product = connection.getMetaData().getDatabaseProductName();
+        return switch (product) {
+            case "PostgreSQL" -> insert + " ON CONFLICT (lock_key) DO UPDATE SET claim_id = EXCLUDED.claim_id";
+            case "MySQL", "MariaDB" -> insert + " ON DUPLICATE KEY UPDATE claim_id = VALUES(claim_id)";
+            case "H2" -> "MERGE INTO holdfast_fence (lock_key, claim_id) KEY (lock_key) VALUES (?, ?)";
+            default ->
+                throw new LockConfigurationException(
+                        "Cannot fence transactions on " + product,
+                        List.of("use PostgreSQL, MySQL, MariaDB or H2, or check fencing tokens with JdbcTokenGuard"));
+        };
+    }
+
+    /** Checks the database and the table. An existing table needs no privilege to create one. */
+    static void prepare(DataSource source, boolean create) {
+        try {
+            AutoCommit.run(source, connection -> {
+                var unused = upsert(connection);
+                if (exists(connection)) {
+                    return;
+                }
+                if (!create) {
+                    throw missing();
+                }
+                create(connection);
+            });
+        } catch (SQLException e) {
+            throw translate("Preparing the table holdfast_fence", e);
+        }
+    }
+
+    private static void create(Connection connection) throws SQLException {
+        try (Statement statement = connection.createStatement()) {
+            statement.execute(DDL);
+        } catch (SQLException e) {
+            // On PostgreSQL, IF NOT EXISTS does not cover a table that another instance creates at the same time.
+            if (!exists(connection)) {
+                throw e;
+            }
+        }
+    }
+
+    private static boolean exists(Connection connection) throws SQLException {
+        try (Statement statement = connection.createStatement()) {
+            statement.execute("SELECT lock_key, claim_id FROM holdfast_fence WHERE 1 = 0");
+            return true;
+        } catch (SQLException e) {
+            if (isMissing(e)) {
+                return false;
+            }
+            throw e;
+        }
+    }
+
+    static RuntimeException translate(String operation, SQLException failure) {
+        if (isMissing(failure)) {
+            return missing();
+        }
+        RuntimeException known = new SQLExceptionSubclassTranslator().translate(operation, null, failure);
+        return known != null ? known : new UncategorizedSQLException(operation, null, failure);
+    }
+
+    private static boolean isMissing(SQLException failure) {
+        return MISSING_TABLE.contains(String.valueOf(failure.getSQLState()));
+    }
+
+    private static LockConfigurationException missing() {
+        return new LockConfigurationException(
+                "Cannot fence transactions, because the database has no table holdfast_fence",
+                List.of(
+                        "create it in a migration: " + DDL,
+                        "or, with the Spring Boot starter, set holdfast.fence.initialize-schema=always"));
+    }
+}

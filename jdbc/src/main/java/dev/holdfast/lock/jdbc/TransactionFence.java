@@ -1,0 +1,222 @@
+package dev.holdfast.lock.jdbc;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.lock.LockTimeoutException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
+import org.springframework.dao.DataAccessException;
+
+/**
+ * Keeps a lock's holder from committing once another holder has started. The fence needs no fencing token, and works on
+ * PostgreSQL, MySQL, MariaDB and H2 with the locks of any backend.
+ *
+ * <pre>{@code
+ * try (Lease lease = locks.acquire(LockRequest.of("sku:42"));
+ *         TransactionFence fence = TransactionFence.claim(locks, lease, dataSource, Duration.ofSeconds(10));
+ *         Connection connection = dataSource.getConnection()) {
+ *     connection.setAutoCommit(false);
+ *     sell(connection, 42);
+ *     fence.commit(connection);
+ * }
+ * }</pre>
+ *
+ * <p>A holder writes a unique claim into the lock's row of {@code holdfast_fence} before it reads anything. Each of its
+ * transactions locks that row just before the commit, provided that the claim is still there. Another holder's claim
+ * therefore either waits for the commit and is followed by reads that see it, or comes first and prevents it. Only the
+ * order of claims in the database matters, and not the order of grants.
+ *
+ * <p>Instances are not thread-safe. Failures of the database are thrown as {@link DataAccessException}.
+ */
+public final class TransactionFence implements AutoCloseable {
+    private static final System.Logger LOG = System.getLogger(TransactionFence.class.getPackageName());
+    private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(5);
+
+    private final Lease lease;
+    private final FenceRow row;
+    /** Null if the claim is part of the holder's transaction. */
+    private final @Nullable DataSource source;
+
+    private boolean committed;
+    private boolean rejected;
+    private boolean closed;
+
+    private TransactionFence(LockClient locks, Lease lease, @Nullable DataSource source) {
+        if (lease.isShared() || lease.permit().isPresent()) {
+            throw new IllegalArgumentException("Cannot fence " + lease + ": readers and holders of permits run"
+                    + " together, but a fence admits one holder. Acquire the lock exclusively");
+        }
+        this.lease = lease;
+        this.source = source;
+        row = new FenceRow(locks.namespace(), lease);
+    }
+
+    /**
+     * Commits a claim on a connection of its own. Call this method once per grant, before the first transaction begins,
+     * and pass the fence to nested code: a second claim displaces the first.
+     *
+     * @param locks the client that granted the lease
+     * @param wait how long to wait for an earlier holder's commit; rounded up to whole seconds, and at least one
+     * @throws LockTimeoutException if the wait, or the database's own lock timeout, has passed
+     * @throws LeaseLostException if the lease is not held
+     * @throws LockConfigurationException if the table is missing or the database is not supported
+     * @throws IllegalArgumentException if the lease is shared or a permit
+     */
+    public static TransactionFence claim(LockClient locks, Lease lease, DataSource source, Duration wait) {
+        TransactionFence fence = new TransactionFence(locks, lease, source);
+        try {
+            AutoCommit.run(source, connection -> fence.row.write(connection, wait));
+        } catch (SQLException e) {
+            throw FenceTable.translate("Claiming the fence of " + lease, e);
+        }
+        return fence;
+    }
+
+    /**
+     * Claims like {@link #claim}, but inside a transaction that is already open. The fence then protects only that
+     * transaction, and other claims wait until it ends. Roll the transaction back if this method throws.
+     */
+    public static TransactionFence claimInTransaction(
+            LockClient locks, Lease lease, Connection transaction, Duration wait) {
+        TransactionFence fence = new TransactionFence(locks, lease, null);
+        try {
+            fence.requireTransaction(transaction);
+            fence.row.write(transaction, wait);
+        } catch (SQLException e) {
+            throw FenceTable.translate("Claiming the fence of " + lease, e);
+        }
+        return fence;
+    }
+
+    /** Creates the table {@code holdfast_fence} unless it exists. */
+    public static void createTable(DataSource source) {
+        FenceTable.prepare(source, true);
+    }
+
+    /**
+     * Checks that the database is supported and has the table {@code holdfast_fence}.
+     *
+     * @throws LockConfigurationException if it does not; the message for a missing table includes the DDL
+     */
+    public static void requireTable(DataSource source) {
+        FenceTable.prepare(source, false);
+    }
+
+    /**
+     * {@linkplain #verify Verifies} the claim and commits the transaction. If a later transaction is rejected, its
+     * exception has {@link LeaseLostException#isCommitted()} set.
+     */
+    public void commit(Connection transaction) {
+        verify(transaction);
+        // A commit that fails may have taken effect.
+        committed = true;
+        try {
+            transaction.commit();
+        } catch (SQLException e) {
+            throw FenceTable.translate("Committing under " + lease, e);
+        }
+    }
+
+    /**
+     * Makes other claims wait until the transaction ends, or else rolls it back and throws. Call this method once, as
+     * the last step of a transaction that a framework commits.
+     *
+     * @throws LeaseLostException if the lease is not held, or if another holder has claimed, which ends the lease as lost
+     * @throws IllegalStateException if the connection is in auto-commit mode, the fence is closed, or a claim
+     *     {@linkplain #claimInTransaction inside a transaction} is not part of this one
+     */
+    public void verify(Connection transaction) {
+        try {
+            requireTransaction(transaction);
+            if (!closed && lease.isHeld() && lockClaim(transaction)) {
+                return;
+            }
+            transaction.rollback();
+        } catch (SQLException e) {
+            throw FenceTable.translate("Verifying the fence of " + lease, e);
+        }
+        reject();
+    }
+
+    private boolean lockClaim(Connection transaction) throws SQLException {
+        try {
+            return source == null ? row.delete(transaction, DELETE_TIMEOUT) : row.lock(transaction);
+        } catch (SQLException failure) {
+            // Above READ COMMITTED, another claim shows as a serialization failure, but so do unrelated conflicts.
+            try {
+                transaction.rollback();
+                if (source != null && !row.exists(transaction)) {
+                    return false;
+                }
+                transaction.rollback();
+            } catch (SQLException next) {
+                failure.addSuppressed(next);
+            }
+            throw failure;
+        }
+    }
+
+    private void reject() {
+        if (lease.isHeld()) {
+            if (closed || source == null) {
+                throw new IllegalStateException("Cannot commit under " + lease + ": "
+                        + (closed
+                                ? "its fence is closed. Commit before you close the fence"
+                                : "its claim is not part of this transaction, as after a rollback to an earlier"
+                                        + " savepoint. Take the lock before the savepoint or the transaction begins"));
+            }
+            rejected = true;
+            lease.reportLoss("the database rejected its transaction, because another holder has claimed the fence");
+        }
+        LeaseLostException loss = loss();
+        throw committed ? loss.asCommitted() : loss;
+    }
+
+    private LeaseLostException loss() {
+        try {
+            lease.ensureHeld();
+            return new LeaseLostException("Another holder has claimed the fence of " + lease);
+        } catch (LeaseLostException withReason) {
+            return withReason;
+        }
+    }
+
+    private void requireTransaction(Connection connection) throws SQLException {
+        if (connection.getAutoCommit()) {
+            throw new IllegalStateException("Cannot fence the writes of " + lease + ": the connection is in"
+                    + " auto-commit mode. Call setAutoCommit(false) before the first statement");
+        }
+    }
+
+    /**
+     * Deletes the claim's row, on a connection of its own. Call this method after the last transaction has ended. It is
+     * idempotent, and only logs a failure, because a row that stays behind blocks no one.
+     */
+    @Override
+    public void close() {
+        boolean mayHaveRow = !closed && !rejected;
+        closed = true;
+        if (source == null || !mayHaveRow) {
+            return;
+        }
+        // A pool may refuse an interrupted thread.
+        boolean interrupted = Thread.interrupted();
+        try {
+            AutoCommit.run(source, connection -> row.delete(connection, DELETE_TIMEOUT));
+        } catch (SQLException | RuntimeException e) {
+            LOG.log(
+                    System.Logger.Level.WARNING,
+                    "Could not delete the row of " + lease + " from holdfast_fence; the next holder replaces it",
+                    e);
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

@@ -1,0 +1,216 @@
+package dev.holdfast.lock.jdbc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLoss;
+import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockEvent;
+import dev.holdfast.lock.LockListener;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.testing.LoggedWarnings;
+import dev.holdfast.lock.testing.Wait;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.core.io.ClassPathResource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Tests the fence with plain JDBC. The starter's tests cover the other databases and the isolation levels. */
+class TransactionFenceTest {
+    private static final Duration WAIT = Duration.ofSeconds(10);
+    private static final LockRequest SKU = LockRequest.of("sku:42").lease(Duration.ofHours(1));
+
+    private final DataSource source =
+            new DriverManagerDataSource("jdbc:h2:mem:" + UUID.randomUUID() + ";DB_CLOSE_DELAY=-1");
+    private final JdbcTemplate jdbc = new JdbcTemplate(source);
+    private final LockClient locks = LockProviders.open("memory://" + UUID.randomUUID());
+
+    private Connection transaction;
+    private Lease lease;
+
+    @BeforeEach
+    void open() throws Exception {
+        TransactionFence.createTable(source);
+        jdbc.execute("CREATE TABLE sale (id INT)");
+        transaction = source.getConnection();
+        transaction.setAutoCommit(false);
+        lease = locks.acquire(SKU);
+    }
+
+    @AfterEach
+    void close() throws SQLException {
+        transaction.close();
+        lease.close();
+        locks.close();
+    }
+
+    private TransactionFence claim() {
+        return TransactionFence.claim(locks, lease, source, WAIT);
+    }
+
+    private void sell(TransactionFence fence) throws SQLException {
+        try (Statement statement = transaction.createStatement()) {
+            statement.execute("INSERT INTO sale VALUES (1)");
+        }
+        fence.commit(transaction);
+    }
+
+    private void claimOnAnotherServer(String namespace) throws InterruptedException {
+        try (LockClient other = LockProviders.open("memory://" + UUID.randomUUID() + "?namespace=" + namespace)) {
+            other.run(
+                    SKU,
+                    held -> TransactionFence.claim(other, held, source, WAIT).close());
+        }
+    }
+
+    private int rows(String table) {
+        return jdbc.queryForList("SELECT * FROM " + table).size();
+    }
+
+    @Test
+    void rejectionRollsBackAndReportsEarlierCommits() throws Exception {
+        try (TransactionFence fence = claim()) {
+            claimOnAnotherServer("unrelated");
+            sell(fence);
+            claimOnAnotherServer("holdfast");
+            assertThatThrownBy(() -> sell(fence))
+                    .isInstanceOfSatisfying(
+                            LeaseLostException.class,
+                            loss -> assertThat(loss.isCommitted()).isTrue());
+        }
+        transaction.commit();
+        assertThat(rows("sale")).isEqualTo(1);
+    }
+
+    /** A late claim of an earlier holder rejects a holder that the server still knows. */
+    @Test
+    void rejectionIsALossAndFreesTheLock() throws Exception {
+        lease.close();
+        Queue<LeaseLoss> losses = new ConcurrentLinkedQueue<>();
+        LockListener listener = new LockListener() {
+            @Override
+            public void lost(LockEvent event, LeaseLoss loss) {
+                losses.add(loss);
+            }
+        };
+        try (var registration = locks.addListener(listener);
+                LoggedWarnings warnings = new LoggedWarnings(Lease.class)) {
+            lease = locks.acquire(SKU);
+            TransactionFence fence = claim();
+            claimOnAnotherServer("holdfast");
+            assertThatThrownBy(() -> sell(fence)).isInstanceOf(LeaseLostException.class);
+            assertThat(lease.state()).isEqualTo(LeaseState.LOST);
+            Wait.until(
+                    "the loss is logged", () -> warnings.messages().toString().contains("has claimed the fence"));
+            Wait.until("the listener is called", () -> !losses.isEmpty());
+            Wait.until("the lock is free", () -> locks.heldLocks().orElseThrow().isEmpty());
+            assertThat(losses).extracting(LeaseLoss::cause).containsExactly(LeaseLoss.Cause.REVOKED);
+        }
+    }
+
+    @Test
+    void releasedLeaseCannotReportALoss() throws Exception {
+        LockRequest owned = LockRequest.of("owned").owner(this);
+        try (Lease outer = locks.acquire(owned)) {
+            Lease inner = locks.acquire(owned);
+            inner.close();
+            inner.reportLoss("too late");
+            assertThat(outer.isHeld()).isTrue();
+        }
+    }
+
+    @Test
+    void secondClaimDoesNotReinstateTheFirst() throws Exception {
+        TransactionFence stale = claim();
+        claimOnAnotherServer("holdfast");
+        try (TransactionFence again = claim()) {
+            assertThatThrownBy(() -> sell(stale)).isInstanceOf(LeaseLostException.class);
+        }
+        assertThat(rows("sale")).isZero();
+    }
+
+    @Test
+    void leaseThatEndsDuringTheWaitForAConnectionDoesNotClaim() {
+        DataSource slow = new DelegatingDataSource(source) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                lease.close();
+                return super.getConnection();
+            }
+        };
+        assertThatThrownBy(() -> TransactionFence.claim(locks, lease, slow, WAIT))
+                .isInstanceOf(LeaseLostException.class);
+        assertThat(rows("holdfast_fence")).isZero();
+    }
+
+    @Test
+    void claimNeverCommitsTheCallersTransaction() {
+        new TransactionTemplate(new DataSourceTransactionManager(source)).executeWithoutResult(status -> {
+            jdbc.update("INSERT INTO sale VALUES (1)");
+            TransactionFence.claim(locks, lease, new TransactionAwareDataSourceProxy(source), WAIT)
+                    .close();
+            status.setRollbackOnly();
+        });
+        assertThat(rows("sale")).isZero();
+    }
+
+    @Test
+    void waitLimitDoesNotStayOnTheConnection() throws SQLException {
+        sell(TransactionFence.claimInTransaction(locks, lease, transaction, Duration.ofSeconds(Long.MAX_VALUE)));
+        try (Statement statement = transaction.createStatement()) {
+            assertThat(statement.getQueryTimeout()).isZero();
+        }
+    }
+
+    @Test
+    void refusesUsesThatItCannotProtect() throws Exception {
+        for (LockRequest request :
+                List.of(LockRequest.of("a").shared(), LockRequest.of("b").permits(2))) {
+            assertThatThrownBy(() -> locks.run(request, held -> TransactionFence.claim(locks, held, source, WAIT)))
+                    .hasMessageContaining("admits one holder");
+        }
+        TransactionFence fence = claim();
+        try (Connection automatic = source.getConnection()) {
+            assertThatThrownBy(() -> fence.commit(automatic)).hasMessageContaining("auto-commit");
+        }
+        fence.close();
+        assertThatThrownBy(() -> sell(fence)).hasMessageContaining("closed");
+    }
+
+    /** Versions that disagree on the key would not fence each other. */
+    @Test
+    void storedLayout() throws IOException {
+        try (TransactionFence fence = claim()) {
+            Map<String, Object> row = jdbc.queryForMap("SELECT * FROM holdfast_fence");
+            assertThat(row.get("lock_key"))
+                    .isEqualTo("36fbace98bceb2af7f9aa6ed84ce20d2413cfc46fd98dadea89692f16eebcefa");
+            assertThat(row.get("claim_id")).asString().startsWith(lease.id() + "/");
+        }
+        assertThat(rows("holdfast_fence")).isZero();
+        assertThat(new ClassPathResource("db/holdfast/R__holdfast_fence.sql")
+                        .getContentAsString(StandardCharsets.UTF_8))
+                .isEqualToIgnoringWhitespace(FenceTable.DDL + ";");
+    }
+}
