@@ -45,6 +45,16 @@ final class CallerTransactions {
         return suspended;
     }
 
+    /** Returns the manager that the method's {@code @Transactional} selects, or else the only or primary one. */
+    static TransactionManager managerOf(Method method, Class<?> targetClass, BeanFactory beans) {
+        var advisor = beans.getBeanProvider(BeanFactoryTransactionAttributeSourceAdvisor.class)
+                .getIfUnique();
+        TransactionManager declared = advisor != null && advisor.getAdvice() instanceof TransactionAspectSupport advice
+                ? new Declarations(beans, advice).manager(method, targetClass)
+                : null;
+        return declared != null ? declared : beans.getBean(TransactionManager.class);
+    }
+
     /** Returns why the advice's transaction cannot run under the lock of a reactive method, or null if it can. */
     static @Nullable String reactiveProblem(
             Advice advice, boolean insideLock, Method method, Class<?> targetClass, BeanFactory beans) {

@@ -22,7 +22,7 @@ import java.lang.annotation.Target;
  * A lost lease cancels the work, which then fails with {@link LeaseLostException}.
  *
  * <p>Several annotations on a method, direct or composed, acquire all their locks together. They must agree on
- * {@link #client}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that is set applies. A
+ * {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that is set applies. A
  * composed annotation on a class is refused.
  *
  * <p>Durations are written as in URIs, such as {@code 500ms}, {@code 1m30s} or {@code PT5S}. All text attributes accept
@@ -39,6 +39,16 @@ public @interface DistributedLock {
      * itself. Several names, or an expression that returns a collection, acquire all locks or none.
      */
     String[] name();
+
+    /**
+     * Whether the database rejects this call's commits once another fenced call for the lock has started, even if the
+     * lock servers have granted the lock twice. The rejected call rolls back and throws {@link LeaseLostException}.
+     *
+     * <p>The fence covers the read-write JDBC and JPA transactions of the method's thread, on the database of its
+     * transaction manager, which needs the table {@code holdfast_fence}. The method must be blocking, and cannot have
+     * {@link #shared} or {@link #permits}.
+     */
+    boolean fenced() default false;
 
     /** How long to wait for the lock. The default is 10 s, or zero with {@link #skipIfBusy}. */
     String waitUpTo() default "";

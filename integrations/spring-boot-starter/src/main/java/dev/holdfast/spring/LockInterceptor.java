@@ -48,6 +48,8 @@ final class LockInterceptor implements MethodInterceptor {
         boolean reenters = requests.stream()
                 .allMatch(request ->
                         thread.holding(method.client(), request.name()).isPresent());
+        FencedMethod fenced = method.fenced();
+        long startedAtNanos = System.nanoTime();
         LockScope scope = acquire(method, requests, call.getMethod());
         if (scope == null) {
             method.logSkipped(requests);
@@ -62,7 +64,14 @@ final class LockInterceptor implements MethodInterceptor {
                         method.warnAboutLoadedEntities();
                     }
                 }
+                if (fenced != null && !fenced.claim(scope, method, startedAtNanos)) {
+                    method.logSkipped(requests);
+                    return method.resultIfSkipped();
+                }
                 result = call.proceed();
+                if (fenced != null) {
+                    fenced.warnIfNothingWasFenced(scope);
+                }
                 if (result instanceof CompletionStage<?>) {
                     scope.futureStarted();
                 } else {
@@ -99,7 +108,8 @@ final class LockInterceptor implements MethodInterceptor {
                     .toList();
             Optional<LeaseGroup> group =
                     method.skipIfBusy() ? client.tryAcquireAll(owned) : Optional.of(client.acquireAll(owned));
-            return group.map(leases -> LockScope.enter(client, leases, owners)).orElse(null);
+            return group.map(leases -> LockScope.enter(client, leases, owners, method.fenced() != null))
+                    .orElse(null);
         } catch (InterruptedException e) {
             if (ReflectionUtils.declaresException(declared, InterruptedException.class)) {
                 throw e;
@@ -144,7 +154,12 @@ final class LockInterceptor implements MethodInterceptor {
                 throw new LockTimeoutException("Timed out waiting for " + request + ", which the future of an earlier"
                         + " call in this transaction still needs; wait for that future, or raise waitUpTo");
             }
-            owners.put(request.name(), holder == null ? new Object() : holder.owner(request.name()));
+            FencedMethod fenced = method.fenced();
+            if (fenced != null) {
+                owners.put(request.name(), fenced.owner(request, holder));
+            } else {
+                owners.put(request.name(), holder == null ? new Object() : holder.owner(request.name()));
+            }
         }
         return owners;
     }

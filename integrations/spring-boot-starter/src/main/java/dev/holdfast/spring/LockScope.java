@@ -27,6 +27,7 @@ final class LockScope {
     private final Map<String, Lease> leases;
     private final Runnable release;
     private final Map<String, Object> owners;
+    private final List<FencedOwner> fencedOwners;
     private final ThreadScopes thread = ThreadScopes.current();
 
     /** Counts the method and its open transactions. While there are any, the thread can reenter the locks. */
@@ -36,25 +37,37 @@ final class LockScope {
 
     private volatile @Nullable CountDownLatch future;
     private volatile boolean hadWritingTransaction;
+    private volatile boolean hadFencedTransaction;
     private volatile boolean committed;
 
-    private LockScope(LockClient client, Map<String, Lease> leases, Runnable release, Map<String, Object> owners) {
+    private LockScope(
+            LockClient client,
+            Map<String, Lease> leases,
+            Runnable release,
+            Map<String, Object> owners,
+            boolean fenced) {
         this.client = client;
         this.leases = leases;
         this.release = release;
         this.owners = owners;
+        fencedOwners = fenced
+                ? leases.keySet().stream()
+                        .map(name -> (FencedOwner) Objects.requireNonNull(owners.get(name)))
+                        .toList()
+                : List.of();
     }
 
     /** Creates the scope of a method that is about to run on the current thread. */
-    static LockScope enter(LockClient client, LeaseGroup group, Map<String, Object> owners) {
+    static LockScope enter(LockClient client, LeaseGroup group, Map<String, Object> owners, boolean fenced) {
         Map<String, Lease> leases = new LinkedHashMap<>();
         group.leases().forEach(lease -> leases.put(lease.name(), lease));
-        return new LockScope(client, leases, group::close, owners).enter();
+        return new LockScope(client, leases, group::close, owners, fenced).enter();
     }
 
     /** Creates the scope of a method with a permit, which takes the place of the lock's owner. */
     static LockScope enter(LockClient client, String name, SharedPermit permit) {
-        return new LockScope(client, Map.of(name, permit.lease()), permit::release, Map.of(name, permit)).enter();
+        return new LockScope(client, Map.of(name, permit.lease()), permit::release, Map.of(name, permit), false)
+                .enter();
     }
 
     private LockScope enter() {
@@ -72,6 +85,11 @@ final class LockScope {
 
     Object owner(String name) {
         return Objects.requireNonNull(owners.get(name));
+    }
+
+    /** Returns the owners in the order of their locks' names, or none if the method is not fenced. */
+    List<FencedOwner> fencedOwners() {
+        return fencedOwners;
     }
 
     Lease lease(String name) {
@@ -128,6 +146,14 @@ final class LockScope {
         }
     }
 
+    void fencedTransactionJoined() {
+        hadFencedTransaction = true;
+    }
+
+    boolean hadFencedTransaction() {
+        return hadFencedTransaction;
+    }
+
     void transactionCommitted() {
         committed = true;
     }
@@ -155,7 +181,11 @@ final class LockScope {
     private void releaseOnThread() {
         if (usersOnThread.decrementAndGet() == 0) {
             thread.remove(this);
-            release();
+            try {
+                fencedOwners.forEach(owner -> owner.scopeEnded(this));
+            } finally {
+                release();
+            }
         }
     }
 

@@ -6,6 +6,7 @@ import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.TransactionSystemException;
 
@@ -21,6 +22,11 @@ final class LockTransactions implements BeanPostProcessor {
         return bean;
     }
 
+    static boolean listensTo(TransactionManager manager) {
+        return manager instanceof ConfigurableTransactionManager configurable
+                && configurable.getTransactionExecutionListeners().stream().anyMatch(Listener.class::isInstance);
+    }
+
     private record Listener(PlatformTransactionManager manager) implements TransactionExecutionListener {
         @Override
         public void afterBegin(TransactionExecution execution, @Nullable Throwable failure) {
@@ -34,7 +40,7 @@ final class LockTransactions implements BeanPostProcessor {
         }
 
         /**
-         * Checks the leases after all synchronizations and BEFORE_COMMIT listeners have run. JPA would write its changes
+         * Checks leases and fences after all synchronizations and BEFORE_COMMIT listeners have run. JPA would write its changes
          * only inside the commit, where they can wait for a row for longer than the lease, so they are written first.
          */
         @Override
@@ -50,6 +56,7 @@ final class LockTransactions implements BeanPostProcessor {
                     }
                 }
                 transaction.ensureHeld();
+                transaction.verifyFences();
             });
         }
 

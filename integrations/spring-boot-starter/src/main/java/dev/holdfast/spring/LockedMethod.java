@@ -55,6 +55,7 @@ final class LockedMethod {
     /** Either "finish" or "cancel", or empty if the application has not chosen. */
     private final String onCancel;
 
+    private final @Nullable FencedMethod fenced;
     private final Duration wait;
     private final String clientName;
     private final Supplier<LockClient> client;
@@ -132,6 +133,39 @@ final class LockedMethod {
             }
         }
         requireOneNameForPermits(durationsByName.size());
+        if (common(annotations, "fenced", DistributedLock::fenced)) {
+            checkFenced(targetClass);
+            fenced = new FencedMethod(method, targetClass, new HoldfastProperties(environment), beans);
+        } else {
+            fenced = null;
+        }
+    }
+
+    private void checkFenced(Class<?> targetClass) {
+        boolean asynchronous = Future.class.isAssignableFrom(method.getReturnType())
+                || returns(CompletionStage.class)
+                || AnnotatedElementUtils.hasAnnotation(method, Async.class)
+                || AnnotatedElementUtils.hasAnnotation(targetClass, Async.class);
+        require(
+                !reactive && !asynchronous,
+                "fenced = true does not support reactive or asynchronous methods; move the lock and the transaction"
+                        + " to a blocking method of another bean");
+        require(
+                permits == 1 && locks.stream().noneMatch(Lock::shared),
+                "fenced = true admits one holder at a time; remove either fenced, or shared and permits");
+        require(OptionalLibraries.JDBC, "fenced = true needs JDBC or JPA transactions; add spring-jdbc");
+    }
+
+    /** Returns null unless the method is fenced. */
+    @Nullable
+    FencedMethod fenced() {
+        return fenced;
+    }
+
+    void prepareFence() {
+        if (fenced != null) {
+            fenced.prepare();
+        }
     }
 
     private String onCancel(String attribute) {

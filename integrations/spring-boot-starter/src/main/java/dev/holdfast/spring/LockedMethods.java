@@ -29,6 +29,9 @@ final class LockedMethods implements BeanPostProcessor, SmartInitializingSinglet
     private final Set<Class<?>> validated = ConcurrentHashMap.newKeySet();
     private final Map<MethodClassKey, LockedMethod> methods = new ConcurrentHashMap<>();
 
+    /** Whether the eager beans exist, and so the database's migrations have run. */
+    private volatile boolean started;
+
     LockedMethods(Environment environment, ConfigurableListableBeanFactory beans) {
         this.environment = environment;
         this.beans = beans;
@@ -47,7 +50,7 @@ final class LockedMethods implements BeanPostProcessor, SmartInitializingSinglet
             }
             ReflectionUtils.doWithMethods(
                     type,
-                    method -> get(method, type),
+                    method -> validate(method, type),
                     ReflectionUtils.USER_DECLARED_METHODS.and(
                             method -> !annotations(method).isEmpty()));
             validated.add(type);
@@ -55,9 +58,18 @@ final class LockedMethods implements BeanPostProcessor, SmartInitializingSinglet
         return bean;
     }
 
+    private void validate(Method method, Class<?> type) {
+        LockedMethod locked = get(method, type);
+        if (started) {
+            locked.prepareFence();
+        }
+    }
+
     @Override
     public void afterSingletonsInstantiated() {
         methods.values().forEach(method -> method.checkBackend(beans));
+        methods.values().forEach(LockedMethod::prepareFence);
+        started = true;
     }
 
     /**

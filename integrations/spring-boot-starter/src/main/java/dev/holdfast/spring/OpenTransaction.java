@@ -3,10 +3,12 @@ package dev.holdfast.spring;
 import dev.holdfast.lock.LeaseLostException;
 import java.util.Collections;
 import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +35,9 @@ final class OpenTransaction implements TransactionSynchronization {
     private final Deque<OpenTransaction> thread =
             Objects.requireNonNullElseGet(ON_THREAD.get(), ConcurrentLinkedDeque::new);
     private final Deque<LockScope> scopes = new ConcurrentLinkedDeque<>();
+
+    /** The fences that the commit has to verify. Only the thread of a JDBC or JPA transaction adds any. */
+    private final Set<FencedOwner> unverified = new LinkedHashSet<>();
 
     /** Serves the commits of inner transactions, which can be as many as the scopes. */
     private final LeaseWatch watch = new LeaseWatch();
@@ -106,6 +111,15 @@ final class OpenTransaction implements TransactionSynchronization {
     }
 
     @Nullable
+    TransactionManager manager() {
+        return manager;
+    }
+
+    boolean isReadOnly() {
+        return readOnly;
+    }
+
+    @Nullable
     Object resource() {
         return resource;
     }
@@ -119,8 +133,18 @@ final class OpenTransaction implements TransactionSynchronization {
         return !scopes.isEmpty();
     }
 
+    boolean keeps(LockScope scope) {
+        return scopes.contains(scope);
+    }
+
     void keep(LockScope scope) {
         scope.transactionJoined(readOnly);
+        for (FencedOwner owner : scope.fencedOwners()) {
+            if (!readOnly && owner.database().runs(this)) {
+                unverified.add(owner);
+                scope.fencedTransactionJoined();
+            }
+        }
         if (innerCommittedUnderLock) {
             scope.transactionCommitted();
         }
@@ -136,6 +160,16 @@ final class OpenTransaction implements TransactionSynchronization {
                 enclosing.reportingOutcome(enclosing.watch::ensureHeld);
             }
         }
+    }
+
+    /** Verifies each fence once, as the last step before the commit. */
+    void verifyFences() {
+        // Spring also commits a JPA transaction that has failed, in order to get the provider's exception.
+        if (unverified.isEmpty() || (OptionalLibraries.JPA && PersistenceContexts.isRollbackOnly(resource))) {
+            return;
+        }
+        reportingOutcome(() -> unverified.forEach(owner -> owner.verify(this)));
+        unverified.clear();
     }
 
     private void reportingOutcome(Runnable check) {

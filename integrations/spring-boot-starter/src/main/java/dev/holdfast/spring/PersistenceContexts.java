@@ -44,6 +44,12 @@ final class PersistenceContexts {
         }
     }
 
+    /** Returns whether the resource is a persistence context whose commit will roll back. */
+    static boolean isRollbackOnly(@Nullable Object resource) {
+        return resource instanceof EntityManagerHolder holder
+                && holder.getEntityManager().getTransaction().getRollbackOnly();
+    }
+
     /** Returns whether a Hibernate session of the current thread has entities, not counting the given resources. */
     static boolean haveEntities(List<Object> except) {
         return TransactionSynchronizationManager.getResourceMap().values().stream()

@@ -20,7 +20,8 @@ final class UnknownProperties {
     private static final System.Logger LOG = System.getLogger(UnknownProperties.class.getPackageName());
     private static final String PREFIX = "holdfast.";
 
-    private static final Pattern KNOWN = Pattern.compile("uri|on[-.]?cancel|require(\\[\\d+])?|options[.\\[].+");
+    private static final Pattern KNOWN =
+            Pattern.compile("uri|on[-.]?cancel|fence\\.initialize[-.]?schema|require(\\[\\d+])?|options[.\\[].+");
 
     /** The environment variables that {@code holdfast run} passes to its program. */
     private static final Pattern SET_BY_RUN = Pattern.compile("holdfast\\.(name|lease|token)");
@@ -44,7 +45,8 @@ final class UnknownProperties {
                                 + suggest(name)
                                         .map(meant -> "Did you mean " + PREFIX + meant + "?")
                                         .orElse("The starter reads holdfast.uri, holdfast.require,"
-                                                + " holdfast.on-cancel and holdfast.options.NAME")));
+                                                + " holdfast.on-cancel, holdfast.fence.initialize-schema and"
+                                                + " holdfast.options.NAME")));
     }
 
     private static Stream<String> names(ConfigurationPropertySource source) {

@@ -4,9 +4,11 @@ import jakarta.persistence.Column;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.PreUpdate;
+import jakarta.persistence.Table;
 
 /** An entity without a version column, so that only the lock protects its updates. */
 @Entity
+@Table(name = "item")
 public class Item {
     @Id
     private long id;

@@ -44,6 +44,11 @@ public final class HoldfastProperties {
         return text("holdfast.on-cancel");
     }
 
+    /** Returns when the table of fenced transactions is created. */
+    public String initializeFenceSchema() {
+        return text("holdfast.fence.initialize-schema").orElse("embedded");
+    }
+
     private Optional<String> text(String name) {
         return Optional.ofNullable(binder.bind(name, String.class).orElse(null)).filter(text -> !text.isBlank());
     }

@@ -1,0 +1,73 @@
+package dev.holdfast.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.testing.LoggedWarnings;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Tests fenced JDBC transactions on H2, and the behaviour that does not depend on the database. */
+class FencedTest extends FencedContract {
+    FencedTest() {
+        super(false, "jdbc:h2:mem:fenced;DB_CLOSE_DELAY=-1");
+    }
+
+    @Test
+    void refusesToReenterALockWithoutAFence() {
+        assertThatThrownBy(() -> first.calls.unfenced(() -> first.calls.fenced(first::sell)))
+                .isInstanceOf(IllegalStateException.class)
+                .hasMessageContaining("set fenced = true on the method that takes the lock first");
+    }
+
+    @Test
+    void refusesATransactionWhoseCommitItCannotObserve() {
+        TransactionTemplate unknown = new TransactionTemplate(new DataSourceTransactionManager(first.pool));
+        assertThatThrownBy(() -> unknown.executeWithoutResult(status -> first.calls.fenced(first::sell)))
+                .hasMessageContaining("not a bean");
+    }
+
+    @Test
+    void claimSurvivesARollbackToALaterSavepoint() {
+        first.transaction(() -> first.calls.fenced(() -> {
+            rollBackToSavepointAfter(first::sell);
+            first.transaction(Propagation.NESTED, first::sell);
+        }));
+        assertThat(sold(1)).isEqualTo(1);
+    }
+
+    @Test
+    void rollbackToAnEarlierSavepointPreventsTheCommit() {
+        assertThatThrownBy(() -> first.transaction(() -> {
+                    rollBackToSavepointAfter(() -> first.calls.fenced(first::sell));
+                    first.calls.fenced(first::sell);
+                }))
+                .isInstanceOf(IllegalStateException.class)
+                .hasMessageContaining("savepoint");
+        assertThat(sold(1)).isZero();
+    }
+
+    private void rollBackToSavepointAfter(Runnable work) {
+        TransactionTemplate nested = first.template();
+        nested.setPropagationBehavior(Propagation.NESTED.value());
+        nested.executeWithoutResult(status -> {
+            work.run();
+            status.setRollbackOnly();
+        });
+    }
+
+    @Test
+    void warnsOnceAboutAMethodWithoutATransaction() {
+        try (FencedInstance fresh = new FencedInstance(url, false, pool -> {});
+                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
+            fresh.calls.fenced(fresh::sell);
+            fresh.transaction(() -> fresh.calls.fenced(fresh::sell));
+            fresh.calls.around(List.of("item"), fresh::sell);
+            fresh.calls.around(List.of("item"), fresh::sell);
+            assertThat(warnings.messages()).singleElement().asString().contains("around", "protected nothing");
+        }
+    }
+}
