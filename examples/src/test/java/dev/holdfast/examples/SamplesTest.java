@@ -50,6 +50,7 @@ class SamplesTest {
             import org.springframework.context.annotation.Bean;
             import org.springframework.data.jpa.repository.*;
             import org.springframework.http.HttpStatus;
+            import org.springframework.jdbc.core.JdbcTemplate;
             import org.springframework.transaction.annotation.Transactional;
             import org.springframework.web.bind.annotation.*;
             import com.mongodb.client.*;
