@@ -387,6 +387,8 @@ abstract class FencedContract {
     void callsForDifferentLocksDoNotConflict(Isolation isolation) {
         TransactionTemplate transaction = first.template();
         transaction.setIsolationLevel(isolation.value());
+        // PostgreSQL tracks serializable reads by index page, so claims inside such transactions can conflict.
+        boolean pagesConflict = isolation == Isolation.SERIALIZABLE && url.startsWith("jdbc:postgresql:");
         IntStream.range(1, 7)
                 .mapToObj(thread -> start(() -> {
                     for (int i = 0; i < 50; i++) {
@@ -394,7 +396,7 @@ abstract class FencedContract {
                         Runnable insert = () -> transaction.executeWithoutResult(
                                 status -> first.jdbc.update("INSERT INTO item VALUES (?, 0, 0)", id));
                         List<String> name = List.of("thread:" + thread);
-                        if (i % 2 == 0) {
+                        if (i % 2 == 0 || pagesConflict) {
                             first.calls.around(name, insert);
                         } else {
                             transaction.executeWithoutResult(status -> first.calls.around(name, insert));

@@ -36,7 +36,7 @@ class FencedIT {
 
     /** Starts a server unless it runs already, and returns its URL. */
     private static String start(String image, int port, String urlFormat) throws Exception {
-        GenericContainer<?> server = SERVERS.computeIfAbsent(image, GenericContainer::new);
+        GenericContainer<?> server = SERVERS.computeIfAbsent(image, name -> new GenericContainer<>(name));
         server.withEnv(Map.of("POSTGRES_PASSWORD", "test", "MYSQL_ROOT_PASSWORD", "test", "MYSQL_DATABASE", "shop"))
                 .withExposedPorts(port)
                 .withStartupTimeout(Duration.ofMinutes(3))
