@@ -1,15 +1,20 @@
 package dev.holdfast.compatibility;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.lock.testing.Jvm;
+import dev.holdfast.lock.testing.Wait;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** An application that {@code build-consumers} has built. */
@@ -64,6 +69,21 @@ record Consumer(Path directory) {
     record Run(Process process, Path log) implements AutoCloseable {
         String output() throws IOException {
             return new String(Files.readAllBytes(log), UTF_8);
+        }
+
+        /** Waits for a match in the process's output, and fails with that output if the process ends without one. */
+        Matcher awaitLog(String regex) throws Exception {
+            long start = Wait.TIME.nanoTime();
+            while (true) {
+                boolean mayFollow = process.isAlive() && Wait.since(start).compareTo(Duration.ofMinutes(3)) < 0;
+                String output = output();
+                Matcher match = Pattern.compile(regex).matcher(output);
+                if (match.find()) {
+                    return match;
+                }
+                assertThat(mayFollow).as("%s in the output%n%s", regex, output).isTrue();
+                Wait.pass(Duration.ofMillis(100));
+            }
         }
 
         @Override

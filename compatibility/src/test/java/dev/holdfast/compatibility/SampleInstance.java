@@ -1,8 +1,5 @@
 package dev.holdfast.compatibility;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
-import dev.holdfast.lock.testing.Wait;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -12,7 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** A process of the Spring Boot sample, and its HTTP client. */
 final class SampleInstance implements AutoCloseable {
@@ -34,19 +30,8 @@ final class SampleInstance implements AutoCloseable {
                 .group(1);
     }
 
-    /** Waits for a match in the process's output, and fails with that output if the process ends without one. */
     Matcher awaitLog(String regex) throws Exception {
-        long start = Wait.TIME.nanoTime();
-        while (true) {
-            boolean mayFollow = run.process().isAlive() && Wait.since(start).compareTo(TIMEOUT) < 0;
-            String output = run.output();
-            Matcher match = Pattern.compile(regex).matcher(output);
-            if (match.find()) {
-                return match;
-            }
-            assertThat(mayFollow).as("%s in the output%n%s", regex, output).isTrue();
-            Wait.pass(Duration.ofMillis(100));
-        }
+        return run.awaitLog(regex);
     }
 
     /** Sells one unit, and returns the HTTP status. */

@@ -1,0 +1,3 @@
+databaseChangeLog:
+  - include:
+      file: db/holdfast/R__holdfast_fence.sql

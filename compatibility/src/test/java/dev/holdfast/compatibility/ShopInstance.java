@@ -1,0 +1,57 @@
+package dev.holdfast.compatibility;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+
+/** A process of the application in {@code fenced-shop}, which makes one sale at a time. */
+final class ShopInstance implements AutoCloseable {
+    private final Consumer.Run run;
+    private int sale;
+
+    ShopInstance(String platform, List<String> properties) throws IOException {
+        run = Consumer.of(platform, "fenced-shop").start("shop.Shop", properties);
+    }
+
+    void awaitStart() throws Exception {
+        run.awaitLog("Started Shop");
+    }
+
+    void sell(String method) throws IOException {
+        send(++sale + " " + method + " never");
+    }
+
+    /** Starts a sale, and returns when it waits at the step. */
+    void sellUntil(String method, String step) throws Exception {
+        send(++sale + " " + method + " " + step);
+        run.awaitLog("sale " + sale + " paused");
+    }
+
+    void proceed() throws IOException {
+        send("proceed");
+    }
+
+    /** Waits for the sale to end, and returns whether the application considers it committed. */
+    boolean committed() throws Exception {
+        return run.awaitLog("sale " + sale + " (committed|rejected)").group(1).equals("committed");
+    }
+
+    void signal(String name) throws Exception {
+        Process kill = new ProcessBuilder(
+                        "sh", "-c", "kill -" + name + " " + run.process().pid())
+                .start();
+        assertThat(kill.waitFor()).isZero();
+    }
+
+    private void send(String line) throws IOException {
+        run.process().getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+        run.process().getOutputStream().flush();
+    }
+
+    @Override
+    public void close() {
+        run.close();
+    }
+}
