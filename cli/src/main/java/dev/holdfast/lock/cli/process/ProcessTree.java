@@ -179,7 +179,7 @@ final class ProcessTree {
 
     /** Returns whether the child, a member of its session or a descendant seen at a signal is still running. */
     boolean isRunning() {
-        return (leadsGroup && Watcher.hasProc())
+        return Watcher.hasProc()
                 ? !runningMembers().isEmpty()
                 : members.stream().anyMatch(ProcessHandle::isAlive);
     }
