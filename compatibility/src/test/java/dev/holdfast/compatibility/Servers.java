@@ -3,17 +3,13 @@ package dev.holdfast.compatibility;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.testing.SqlServers;
 import dev.holdfast.lock.testing.StandaloneMongo;
 import dev.holdfast.lock.testing.redis.RedisCluster;
 import dev.holdfast.lock.testing.redis.RedisDeployment;
 import dev.holdfast.lock.testing.redis.RedisSentinels;
 import java.io.Closeable;
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.Socket;
-import java.sql.Connection;
-import java.sql.DriverManager;
-import java.sql.SQLException;
 import java.util.List;
 import java.util.stream.Collectors;
 
@@ -30,8 +26,8 @@ record Servers(List<Node> nodes, String uri, Closeable containers) implements Au
             case "zookeeper" ->
                 List.of(Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper"), zk -> {}));
             case "etcd" -> List.of(etcd());
-            case "mysql" -> List.of(mysql());
-            case "postgresql" -> List.of(postgres());
+            case "mysql" -> List.of(SqlServers.mysql("test", "locks"));
+            case "postgresql" -> List.of(SqlServers.postgres("test"));
             case "mongodb" -> List.of(StandaloneMongo.node());
             default -> throw new IllegalArgumentException(scheme);
         };
@@ -67,41 +63,6 @@ record Servers(List<Node> nodes, String uri, Closeable containers) implements Au
                         "/usr/local/bin/etcd",
                         "--listen-client-urls=http://0.0.0.0:2379",
                         "--advertise-client-urls=http://127.0.0.1:2379"));
-    }
-
-    private static Node mysql() {
-        return Node.of(
-                "mysql",
-                "mysql:8.4",
-                3306,
-                Servers::sendsMySqlHandshake,
-                container -> container.withEnv("MYSQL_ROOT_PASSWORD", "test").withEnv("MYSQL_DATABASE", "locks"));
-    }
-
-    private static Node postgres() {
-        return Node.of(
-                "postgres",
-                "postgres:17",
-                5432,
-                Servers::acceptsLogin,
-                container -> container.withEnv("POSTGRES_PASSWORD", "test"));
-    }
-
-    private static boolean acceptsLogin(InetSocketAddress address) {
-        String url = "jdbc:postgresql://" + LockOptions.show(address) + "/postgres";
-        try (Connection connection = DriverManager.getConnection(url, "postgres", "test")) {
-            return true;
-        } catch (SQLException starting) {
-            return false;
-        }
-    }
-
-    private static boolean sendsMySqlHandshake(InetSocketAddress address) throws IOException {
-        try (Socket socket = new Socket(address.getHostString(), address.getPort())) {
-            socket.setSoTimeout(1000);
-            byte[] packet = socket.getInputStream().readNBytes(5);
-            return packet.length == 5 && packet[4] == 10;
-        }
     }
 
     @Override

@@ -3,10 +3,13 @@ package dev.holdfast.lock.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.SqlServers;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +26,6 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.testcontainers.containers.GenericContainer;
 
 /** SIGKILL to {@code holdfast run} ends its program and the program's descendants. */
 @Timeout(180)
@@ -126,14 +128,8 @@ class KilledRunIT {
     @Test
     @Tag("full")
     void theProgramDoesNotWriteAfterTheNextHolderOnMySql() throws Exception {
-        try (GenericContainer<?> mysql =
-                new GenericContainer<>(System.getProperty("holdfast.image.mysql", "mysql:8.4"))) {
-            mysql.withExposedPorts(3306)
-                    .withEnv("MYSQL_ROOT_PASSWORD", "test")
-                    .withEnv("MYSQL_DATABASE", "locks")
-                    .withStartupTimeout(Duration.ofMinutes(2))
-                    .start();
-            String uri = "mysql://root:test@" + mysql.getHost() + ":" + mysql.getMappedPort(3306) + "/locks";
+        try (Node mysql = SqlServers.mysql("test", "locks").start()) {
+            String uri = "mysql://root:test@" + LockOptions.show(mysql.published()) + "/locks";
             Path writes = directory.resolve("writes");
             try (LockClient next = LockProviders.open(uri)) {
                 for (int round = 0; round < 10; round++) {

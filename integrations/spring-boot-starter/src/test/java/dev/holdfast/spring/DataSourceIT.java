@@ -11,7 +11,8 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.postgresql.PostgresLockProvider;
-import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.SqlServers;
 import dev.holdfast.spring.shop.Postgres;
 import dev.holdfast.spring.shop.Shop;
 import io.r2dbc.spi.ConnectionFactory;
@@ -24,7 +25,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,7 +59,6 @@ import org.springframework.r2dbc.connection.R2dbcTransactionManager;
 import org.springframework.r2dbc.core.DatabaseClient;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
-import org.testcontainers.containers.GenericContainer;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -389,19 +388,9 @@ class DataSourceIT {
     @Tag("full")
     @Test
     void mysql() throws Exception {
-        try (GenericContainer<?> mysql = new GenericContainer<>("mysql:8.4")) {
-            mysql.withEnv(Map.of("MYSQL_ROOT_PASSWORD", "first", "MYSQL_DATABASE", "shop"))
-                    .withExposedPorts(3306)
-                    .start();
-            String url = "jdbc:mysql://" + mysql.getHost() + ":" + mysql.getFirstMappedPort() + "/";
+        try (Node mysql = SqlServers.mysql("first", "shop").start()) {
+            String url = "jdbc:mysql://" + LockOptions.show(mysql.published()) + "/";
             DataSource source = new DriverManagerDataSource(url + "shop", "root", "first");
-            Wait.until("the server accepts connections", () -> {
-                try (Connection open = source.getConnection()) {
-                    return open.isValid(1);
-                } catch (SQLException starting) {
-                    return false;
-                }
-            });
             JdbcTemplate root = new JdbcTemplate(source);
             root.execute("CREATE USER app IDENTIFIED BY 'first' REQUIRE SSL");
             root.execute("GRANT ALL ON *.* TO app");

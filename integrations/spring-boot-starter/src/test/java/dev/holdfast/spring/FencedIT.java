@@ -1,60 +1,48 @@
 package dev.holdfast.spring;
 
-import dev.holdfast.lock.testing.Wait;
-import java.sql.Connection;
-import java.sql.DriverManager;
-import java.sql.SQLException;
-import java.time.Duration;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.SqlServers;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
-import org.testcontainers.containers.GenericContainer;
 
 /** Tests fenced transactions on each supported database. */
 class FencedIT {
-    private static final Map<String, GenericContainer<?>> SERVERS = new HashMap<>();
+    private static final Map<String, Node> SERVERS = new HashMap<>();
 
     @AfterAll
     static void stopServers() {
-        SERVERS.values().forEach(GenericContainer::stop);
+        SERVERS.values().forEach(Node::close);
         SERVERS.clear();
     }
 
-    private static String postgres() throws Exception {
-        return start("postgres:17", 5432, "jdbc:postgresql://%s/postgres?user=postgres&password=test");
+    private static String postgres() {
+        return start(() -> SqlServers.postgres("test"), "jdbc:postgresql://%s/postgres?user=postgres&password=test");
     }
 
-    private static String mysql() throws Exception {
-        return start("mysql:8.4", 3306, "jdbc:mysql://%s/shop?user=root&password=test&allowPublicKeyRetrieval=true");
+    private static String mysql() {
+        return start(
+                () -> SqlServers.mysql("test", "shop"),
+                "jdbc:mysql://%s/shop?user=root&password=test&allowPublicKeyRetrieval=true");
     }
 
-    private static String mariadb() throws Exception {
-        return start("mariadb:10.11", 3306, "jdbc:mariadb://%s/shop?user=root&password=test");
+    private static String mariadb() {
+        return start(() -> SqlServers.mariaDb("test", "shop"), "jdbc:mariadb://%s/shop?user=root&password=test");
     }
 
     /** Starts a server unless it runs already, and returns its URL. */
-    private static String start(String image, int port, String urlFormat) throws Exception {
-        GenericContainer<?> server = SERVERS.computeIfAbsent(image, name -> new GenericContainer<>(name));
-        server.withEnv(Map.of("POSTGRES_PASSWORD", "test", "MYSQL_ROOT_PASSWORD", "test", "MYSQL_DATABASE", "shop"))
-                .withExposedPorts(port)
-                .withStartupTimeout(Duration.ofMinutes(3))
-                .start();
-        String url = urlFormat.formatted(server.getHost() + ":" + server.getMappedPort(port));
-        Wait.until(image + " accepts connections", () -> {
-            try (Connection connection = DriverManager.getConnection(url)) {
-                return connection.isValid(1);
-            } catch (SQLException starting) {
-                return false;
-            }
-        });
-        return url;
+    private static String start(Supplier<Node> node, String urlFormat) {
+        Node server = SERVERS.computeIfAbsent(urlFormat, key -> node.get().start());
+        return urlFormat.formatted(LockOptions.show(server.published()));
     }
 
     @Nested
     class JpaOnPostgres extends FencedContract {
-        JpaOnPostgres() throws Exception {
+        JpaOnPostgres() {
             super(true, postgres());
         }
     }
@@ -62,7 +50,7 @@ class FencedIT {
     @Nested
     @Tag("full")
     class JdbcOnPostgres extends FencedContract {
-        JdbcOnPostgres() throws Exception {
+        JdbcOnPostgres() {
             super(false, postgres());
         }
     }
@@ -70,14 +58,14 @@ class FencedIT {
     @Nested
     @Tag("full")
     class JpaOnMySql extends FencedContract {
-        JpaOnMySql() throws Exception {
+        JpaOnMySql() {
             super(true, mysql());
         }
     }
 
     @Nested
     class JdbcOnMySql extends FencedContract {
-        JdbcOnMySql() throws Exception {
+        JdbcOnMySql() {
             super(false, mysql() + "&useAffectedRows=true");
         }
     }
@@ -85,7 +73,7 @@ class FencedIT {
     @Nested
     @Tag("full")
     class JpaOnMariaDb extends FencedContract {
-        JpaOnMariaDb() throws Exception {
+        JpaOnMariaDb() {
             super(true, mariadb());
         }
     }
@@ -93,7 +81,7 @@ class FencedIT {
     @Nested
     @Tag("full")
     class JdbcOnMariaDb extends FencedContract {
-        JdbcOnMariaDb() throws Exception {
+        JdbcOnMariaDb() {
             super(false, mariadb());
         }
     }

@@ -2,19 +2,18 @@ package dev.holdfast.lock.jdbc;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.holdfast.lock.testing.Wait;
-import java.sql.Connection;
-import java.sql.SQLException;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.SqlServers;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
-import org.testcontainers.containers.GenericContainer;
 
 /** Tests the guard on a database that stores unquoted names in lower case and does not convert parameter types. */
 class PostgresTokenGuardIT extends TokenGuardContract {
-    private static final GenericContainer<?> SERVER = new GenericContainer<>("postgres:17");
+    private static final Node SERVER = SqlServers.postgres("s3cret");
 
     PostgresTokenGuardIT() {
         super(dataSource());
@@ -22,26 +21,17 @@ class PostgresTokenGuardIT extends TokenGuardContract {
 
     @BeforeAll
     static void start() throws Exception {
-        SERVER.withEnv("POSTGRES_PASSWORD", "s3cret").withExposedPorts(5432).start();
-        Wait.until("the server accepts connections", () -> {
-            try (Connection connection = dataSource().getConnection()) {
-                return connection.isValid(1);
-            } catch (SQLException starting) {
-                return false;
-            }
-        });
+        SERVER.start();
     }
 
     @AfterAll
     static void stop() {
-        SERVER.stop();
+        SERVER.close();
     }
 
     private static DataSource dataSource() {
         return new DriverManagerDataSource(
-                "jdbc:postgresql://" + SERVER.getHost() + ":" + SERVER.getFirstMappedPort() + "/postgres",
-                "postgres",
-                "s3cret");
+                "jdbc:postgresql://" + LockOptions.show(SERVER.published()) + "/postgres", "postgres", "s3cret");
     }
 
     @Test

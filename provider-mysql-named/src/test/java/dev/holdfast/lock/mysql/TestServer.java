@@ -3,12 +3,9 @@ package dev.holdfast.lock.mysql;
 import com.mysql.cj.jdbc.MysqlDataSource;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.SqlServers;
 import dev.holdfast.lock.testing.Wait;
-import java.io.IOException;
-import java.io.InputStream;
 import java.net.InetSocketAddress;
-import java.net.Socket;
-import java.net.SocketTimeoutException;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -31,7 +28,7 @@ final class TestServer implements AutoCloseable {
     private final Node node;
 
     private TestServer(String image, Map<String, String> files, List<String> settings) {
-        node = Node.of("mysql", image, 3306, TestServer::sendsHandshake, container -> {
+        node = Node.of("mysql", image, 3306, SqlServers::sendsMySqlHandshake, container -> {
                     container.withEnv("MYSQL_ROOT_PASSWORD", PASSWORD);
                     container.withEnv("MYSQL_DATABASE", SCHEMA);
                     container.withCommand(settings.toArray(String[]::new));
@@ -89,19 +86,6 @@ final class TestServer implements AutoCloseable {
     /** Starts the counters again at this value, as if they had never followed the clock. */
     void resetCounters(long value) throws SQLException {
         run(MySqlCounter.CREATE_TABLE, MySqlCounter.INSERT_ROWS, "UPDATE holdfast_token SET token=" + value);
-    }
-
-    /** A ready server sends its handshake first. One that is starting, or full, sends an error. */
-    private static boolean sendsHandshake(InetSocketAddress address) throws IOException {
-        try (Socket socket = new Socket()) {
-            socket.connect(address, 500);
-            socket.setSoTimeout(1000);
-            InputStream in = socket.getInputStream();
-            byte[] handshake = in.readNBytes(5);
-            return handshake.length == 5 && handshake[4] == 10;
-        } catch (SocketTimeoutException silent) {
-            return false;
-        }
     }
 
     Node node() {

@@ -1,37 +1,26 @@
 package dev.holdfast.spring.shop;
 
-import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.SqlServers;
 import io.r2dbc.spi.ConnectionFactories;
 import io.r2dbc.spi.ConnectionFactory;
-import java.sql.Connection;
-import java.sql.SQLException;
 import javax.sql.DataSource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
-import org.testcontainers.containers.GenericContainer;
 
 /** A PostgreSQL server in a container. */
 public final class Postgres implements AutoCloseable {
     public static final String USER = "postgres";
     public static final String PASSWORD = "s3cret";
 
-    private final GenericContainer<?> container = new GenericContainer<>("postgres:17");
+    private final Node node = SqlServers.postgres(PASSWORD);
 
     private Postgres() {}
 
     public static Postgres start() throws Exception {
         Postgres server = new Postgres();
-        server.container
-                .withEnv("POSTGRES_PASSWORD", PASSWORD)
-                .withExposedPorts(5432)
-                .start();
-        Wait.until("the server accepts connections", () -> {
-            try (Connection connection = server.dataSource("postgres").getConnection()) {
-                return connection.isValid(1);
-            } catch (SQLException starting) {
-                return false;
-            }
-        });
+        server.node.start();
         return server;
     }
 
@@ -46,7 +35,7 @@ public final class Postgres implements AutoCloseable {
     }
 
     public String url(String database) {
-        return "jdbc:postgresql://" + container.getHost() + ":" + container.getFirstMappedPort() + "/" + database;
+        return "jdbc:postgresql://" + LockOptions.show(node.published()) + "/" + database;
     }
 
     public ConnectionFactory connectionFactory(String database) {
@@ -60,6 +49,6 @@ public final class Postgres implements AutoCloseable {
 
     @Override
     public void close() {
-        container.stop();
+        node.close();
     }
 }
