@@ -8,7 +8,7 @@
   </parent>
 
   <artifactId>holdfast-jdbc</artifactId>
-  <name>Holdfast JDBC guard</name>
+  <name>Holdfast JDBC fencing</name>
   <description>Fenced transactions, and a fencing token guard for the tables of any JDBC database.</description>
 
   <dependencies>

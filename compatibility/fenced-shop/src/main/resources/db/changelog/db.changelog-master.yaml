@@ -1,3 +1,3 @@
 databaseChangeLog:
   - include:
-      file: db/holdfast/R__holdfast_fence.sql
+      file: dev/holdfast/lock/jdbc/R__holdfast_fence.sql

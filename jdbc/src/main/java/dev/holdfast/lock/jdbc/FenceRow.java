@@ -10,17 +10,14 @@ import java.sql.SQLException;
 import java.sql.SQLTimeoutException;
 import java.time.Duration;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The statements on the row of one claim.
  *
- * <p>The key is a hash, so that neither a collation, a character set nor a length limit can merge two locks. The claim
- * ID is the owner ID and a serial number, so that a second claim of one lease cannot reinstate its first.
+ * <p>The key is a hash, so that neither a collation, a character set nor a length limit can merge two locks.
  */
 final class FenceRow {
     private static final String OWN_ROW = " FROM holdfast_fence WHERE lock_key = ? AND claim_id = ?";
-    private static final AtomicLong SERIAL = new AtomicLong();
 
     /** Some drivers convert the timeout to milliseconds in an int. */
     private static final Duration LONGEST_WAIT = Duration.ofDays(20);
@@ -30,13 +27,11 @@ final class FenceRow {
 
     private final Lease lease;
     private final String key;
-    private final String claimId;
 
     FenceRow(String namespace, Lease lease) {
         this.lease = lease;
         // No namespace contains a slash.
         key = NameHashing.sha256Hex(namespace + "/" + lease.name());
-        claimId = lease.id() + "/" + SERIAL.incrementAndGet();
     }
 
     /** Writes this claim over any other. */
@@ -100,7 +95,7 @@ final class FenceRow {
 
     private void bind(PreparedStatement statement) throws SQLException {
         statement.setString(1, key);
-        statement.setString(2, claimId);
+        statement.setString(2, lease.id());
     }
 
     private static int timeoutSeconds(Duration wait) {

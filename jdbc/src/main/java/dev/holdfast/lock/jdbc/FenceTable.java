@@ -90,7 +90,7 @@ final class FenceTable {
 
     private static LockConfigurationException missing() {
         return new LockConfigurationException(
-                "Cannot fence transactions, because the database has no table holdfast_fence",
+                "Cannot fence transactions, because the connection's default schema has no table holdfast_fence",
                 List.of(
                         "create it in a migration: " + DDL,
                         "or, with the Spring Boot starter, set holdfast.fence.initialize-schema=always"));

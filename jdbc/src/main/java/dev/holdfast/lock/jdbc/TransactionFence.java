@@ -8,6 +8,9 @@ import dev.holdfast.lock.LockTimeoutException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Set;
+import java.util.WeakHashMap;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
@@ -26,7 +29,7 @@ import org.springframework.dao.DataAccessException;
  * }
  * }</pre>
  *
- * <p>A holder writes a unique claim into the lock's row of {@code holdfast_fence} before it reads anything. Each of its
+ * <p>A holder writes its owner ID, the claim, into the lock's row of {@code holdfast_fence} before it reads anything. Each of its
  * transactions locks that row just before the commit, provided that the claim is still there. Another holder's claim
  * therefore either waits for the commit and is followed by reads that see it, or comes first and prevents it. Only the
  * order of claims in the database matters, and not the order of grants.
@@ -36,6 +39,10 @@ import org.springframework.dao.DataAccessException;
 public final class TransactionFence implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger(TransactionFence.class.getPackageName());
     private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(5);
+
+    /** The owner IDs that have claimed. All leases of a grant return one instance, so an entry lasts as long as they do. */
+    private static final Set<String> CLAIMED =
+            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
     private final Lease lease;
     private final FenceRow row;
@@ -51,6 +58,11 @@ public final class TransactionFence implements AutoCloseable {
             throw new IllegalArgumentException("Cannot fence " + lease + ": readers and holders of permits run"
                     + " together, but a fence admits one holder. Acquire the lock exclusively");
         }
+        if (!CLAIMED.add(lease.id())) {
+            throw new IllegalStateException("Cannot fence " + lease + ": this grant has already claimed, and a second"
+                    + " claim could reinstate an overtaken holder. Pass the first fence to nested code, and acquire"
+                    + " the lock again for a retry");
+        }
         this.lease = lease;
         this.source = source;
         row = new FenceRow(locks.namespace(), lease);
@@ -58,7 +70,7 @@ public final class TransactionFence implements AutoCloseable {
 
     /**
      * Commits a claim on a connection of its own. Call this method once per grant, before the first transaction begins,
-     * and pass the fence to nested code: a second claim displaces the first.
+     * and pass the fence to nested code.
      *
      * @param locks the client that granted the lease
      * @param wait how long to wait for an earlier holder's commit; rounded up to whole seconds, and at least one
@@ -66,6 +78,7 @@ public final class TransactionFence implements AutoCloseable {
      * @throws LeaseLostException if the lease is not held
      * @throws LockConfigurationException if the table is missing or the database is not supported
      * @throws IllegalArgumentException if the lease is shared or a permit
+     * @throws IllegalStateException if this grant has claimed or tried to claim before, also through a reentrant lease
      */
     public static TransactionFence claim(LockClient locks, Lease lease, DataSource source, Duration wait) {
         TransactionFence fence = new TransactionFence(locks, lease, source);

@@ -142,13 +142,19 @@ class TransactionFenceTest {
     }
 
     @Test
-    void secondClaimDoesNotReinstateTheFirst() throws Exception {
+    void neitherReentryNorARetryClaimsAgain() throws Exception {
+        lease.close();
+        lease = locks.acquire(SKU.reentrant());
         TransactionFence stale = claim();
         claimOnAnotherServer("holdfast");
-        try (TransactionFence again = claim()) {
-            assertThatThrownBy(() -> sell(stale)).isInstanceOf(LeaseLostException.class);
+        System.gc();
+        try (Lease inner = locks.acquire(SKU.reentrant())) {
+            assertThatThrownBy(() -> TransactionFence.claimInTransaction(locks, inner, transaction, WAIT))
+                    .hasMessageContaining("already claimed");
         }
-        assertThat(rows("sale")).isZero();
+        stale.close();
+        assertThatThrownBy(this::claim).hasMessageContaining("already claimed");
+        assertThat(rows("holdfast_fence")).isZero();
     }
 
     @Test
@@ -206,10 +212,10 @@ class TransactionFenceTest {
             Map<String, Object> row = jdbc.queryForMap("SELECT * FROM holdfast_fence");
             assertThat(row.get("lock_key"))
                     .isEqualTo("36fbace98bceb2af7f9aa6ed84ce20d2413cfc46fd98dadea89692f16eebcefa");
-            assertThat(row.get("claim_id")).asString().startsWith(lease.id() + "/");
+            assertThat(row.get("claim_id")).isEqualTo(lease.id());
         }
         assertThat(rows("holdfast_fence")).isZero();
-        assertThat(new ClassPathResource("db/holdfast/R__holdfast_fence.sql")
+        assertThat(new ClassPathResource("dev/holdfast/lock/jdbc/R__holdfast_fence.sql")
                         .getContentAsString(StandardCharsets.UTF_8))
                 .isEqualToIgnoringWhitespace(FenceTable.DDL + ";");
     }
