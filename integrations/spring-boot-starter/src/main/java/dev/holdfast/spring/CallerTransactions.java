@@ -14,6 +14,7 @@ import org.springframework.transaction.interceptor.BeanFactoryTransactionAttribu
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.function.SingletonSupplier;
 
 /** Makes the caller's transactions keep the locks of an annotated method that can write in them. */
@@ -43,6 +44,13 @@ final class CallerTransactions {
             }
         }
         return suspended;
+    }
+
+    /** Returns whether the method would join a transaction that has ended, as in an AFTER_COMMIT listener. */
+    boolean joinsFinished(Method method, Class<?> targetClass) {
+        return TransactionSynchronizationManager.isActualTransactionActive()
+                && OpenTransaction.active().isEmpty()
+                && declarations.get().suspending(method, targetClass) == null;
     }
 
     /** Returns the manager that the method's {@code @Transactional} selects, or else the only or primary one. */

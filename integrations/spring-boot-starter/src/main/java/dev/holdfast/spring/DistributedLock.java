@@ -22,8 +22,8 @@ import java.lang.annotation.Target;
  * A lost lease cancels the work, which then fails with {@link LeaseLostException}.
  *
  * <p>Several annotations on a method, direct or composed, acquire all their locks together. They must agree on
- * {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that is set applies. A
- * composed annotation on a class is refused.
+ * {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that
+ * is set applies. A composed annotation on a class is refused.
  *
  * <p>Durations are written as in URIs, such as {@code 500ms}, {@code 1m30s} or {@code PT5S}. All text attributes accept
  * {@code ${…}} placeholders.

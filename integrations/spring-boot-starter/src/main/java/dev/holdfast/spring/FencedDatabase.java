@@ -4,18 +4,17 @@ import dev.holdfast.lock.jdbc.TransactionFence;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Locale;
+import java.util.Objects;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.springframework.jdbc.CannotGetJdbcConnectionException;
-import org.springframework.jdbc.datasource.ConnectionHandle;
+import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.orm.jpa.DefaultJpaDialect;
-import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
-import org.springframework.orm.jpa.vendor.HibernateJpaDialect;
 import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -77,14 +76,28 @@ final class FencedDatabase {
     }
 
     boolean isSameAs(FencedDatabase other) {
-        return source.equals(other.source);
+        return Objects.equals(source, other.source);
     }
 
     /** Returns whether the transaction is on this database. If its manager is unknown, a bound connection decides. */
     boolean runs(OpenTransaction transaction) {
+        // Objects.equals tests identity first. A proxy that forwards equals() does not equal itself.
         return transaction.manager() == null
-                ? TransactionSynchronizationManager.hasResource(source)
-                : source.equals(sourceOf(transaction.manager()));
+                ? hasBoundConnection()
+                : Objects.equals(source, sourceOf(transaction.manager()));
+    }
+
+    boolean hasBoundConnection() {
+        return TransactionSynchronizationManager.hasResource(source);
+    }
+
+    /** Returns whether the current transaction reads from the snapshot of its first read. */
+    boolean readsSnapshot() {
+        try {
+            return transactionConnection().getTransactionIsolation() == Connection.TRANSACTION_REPEATABLE_READ;
+        } catch (SQLException e) {
+            throw new UncategorizedSQLException("Reading the isolation level for a fence", null, e);
+        }
     }
 
     /** Returns the connection of the current transaction. */
@@ -113,7 +126,7 @@ final class FencedDatabase {
         };
     }
 
-    private @Nullable Connection idleConnection() throws SQLException {
+    private @Nullable Connection idleConnection() {
         if (TransactionSynchronizationManager.isActualTransactionActive()
                 || OpenTransaction.active().stream().anyMatch(this::runs)) {
             return null;
@@ -122,7 +135,9 @@ final class FencedDatabase {
                 && holder.getConnectionHandle() != null) {
             return holder.getConnection();
         }
-        return OptionalLibraries.HIBERNATE ? Jpa.sessionConnection(manager) : null;
+        return OptionalLibraries.HIBERNATE
+                ? PersistenceContexts.heldConnection(OpenTransaction.boundResource(manager))
+                : null;
     }
 
     /** Loaded only if JPA is present. */
@@ -132,17 +147,6 @@ final class FencedDatabase {
                             && jpa.getJpaDialect().getClass() != DefaultJpaDialect.class
                     ? jpa.getDataSource()
                     : null;
-        }
-
-        /** Returns the connection of the thread's Hibernate session, which keeps it between transactions. */
-        static @Nullable Connection sessionConnection(TransactionManager manager) throws SQLException {
-            if (manager instanceof JpaTransactionManager jpa
-                    && jpa.getJpaDialect() instanceof HibernateJpaDialect dialect
-                    && OpenTransaction.boundResource(manager) instanceof EntityManagerHolder holder) {
-                ConnectionHandle handle = dialect.getJdbcConnection(holder.getEntityManager(), false);
-                return handle.getConnection();
-            }
-            return null;
         }
     }
 }

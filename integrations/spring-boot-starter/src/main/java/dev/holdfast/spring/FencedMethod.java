@@ -18,7 +18,8 @@ final class FencedMethod {
 
     private final Method method;
     private final Supplier<FencedDatabase> database;
-    private final AtomicBoolean warned = new AtomicBoolean();
+    private final AtomicBoolean warnedAboutNoTransaction = new AtomicBoolean();
+    private final AtomicBoolean warnedAboutSnapshot = new AtomicBoolean();
 
     FencedMethod(Method method, Class<?> targetClass, HoldfastProperties properties, BeanFactory beans) {
         this.method = method;
@@ -59,6 +60,15 @@ final class FencedMethod {
                 + " fenced = true on the method that takes the lock first");
     }
 
+    /** Throws if the caller's finished transaction is on the fenced database, where writes would commit unchecked. */
+    void refuseFinishedTransaction() {
+        if (database.get().hasBoundConnection()) {
+            throw new IllegalStateException(LockedMethod.describe(method) + " has fenced = true, but would join a"
+                    + " transaction that has ended, as in an AFTER_COMMIT listener; give the method or the listener"
+                    + " @Transactional(propagation = REQUIRES_NEW)");
+        }
+    }
+
     /** Claims the scope's fences within the rest of the wait limit. Returns false if the method is to be skipped. */
     boolean claim(LockScope scope, LockedMethod settings, long startedAtNanos) {
         OpenTransaction caller = OpenTransaction.active().stream()
@@ -78,17 +88,38 @@ final class FencedMethod {
             }
             throw busy;
         }
+        if (caller != null && scope.fencedOwners().stream().anyMatch(owner -> owner.isClaimedBy(scope))) {
+            warnIfSnapshotCanBeStale();
+        }
         scope.ensureHeld();
         return true;
     }
 
+    private void warnIfSnapshotCanBeStale() {
+        if (!warnedAboutSnapshot.get() && database.get().readsSnapshot()) {
+            warnOnce(
+                    warnedAboutSnapshot,
+                    "the call joins a transaction at REPEATABLE READ. If that transaction has read"
+                            + " anything, the method sees the data from before the lock, and can lose updates despite the"
+                            + " fence. Name the lock on the outermost transactional method, or use READ COMMITTED");
+        }
+    }
+
     void warnIfNothingWasFenced(LockScope scope) {
-        if (!scope.hadFencedTransaction() && !warned.getAndSet(true)) {
+        if (!scope.hadFencedTransaction()) {
+            warnOnce(
+                    warnedAboutNoTransaction,
+                    "fenced = true protected nothing, because the call ran no read-write transaction on the fenced"
+                            + " database. Add @Transactional");
+        }
+    }
+
+    private void warnOnce(AtomicBoolean warned, String problem) {
+        if (!warned.getAndSet(true)) {
             LOG.log(
                     System.Logger.Level.WARNING,
-                    "@DistributedLock on " + LockedMethod.describe(method) + ": fenced = true protected nothing,"
-                            + " because the call ran no read-write transaction on the fenced database. Add"
-                            + " @Transactional. This warning is logged once per method");
+                    "@DistributedLock on " + LockedMethod.describe(method) + ": " + problem
+                            + ". This warning is logged once per method");
         }
     }
 }

@@ -69,7 +69,7 @@ final class FencedOwner {
         }
         if (claimedIn != null && !claimedIn.equals(transaction)) {
             throw refusal("it was claimed inside a caller's transaction, and cannot protect another one, such as that"
-                    + " of REQUIRES_NEW. Take the lock before the outermost transaction begins");
+                    + " of REQUIRES_NEW. Name this lock on the outermost transactional method");
         }
         return fence;
     }
@@ -79,8 +79,12 @@ final class FencedOwner {
                 "Cannot use the fence of " + Objects.requireNonNull(claimant).lease(name) + ": " + problem);
     }
 
+    boolean isClaimedBy(LockScope scope) {
+        return scope.equals(claimant);
+    }
+
     void scopeEnded(LockScope scope) {
-        if (fence != null && scope.equals(claimant)) {
+        if (fence != null && isClaimedBy(scope)) {
             fence.close();
         }
     }

@@ -49,6 +49,9 @@ final class LockInterceptor implements MethodInterceptor {
                 .allMatch(request ->
                         thread.holding(method.client(), request.name()).isPresent());
         FencedMethod fenced = method.fenced();
+        if (fenced != null && transactions != null && transactions.joinsFinished(call.getMethod(), targetClass)) {
+            fenced.refuseFinishedTransaction();
+        }
         long startedAtNanos = System.nanoTime();
         LockScope scope = acquire(method, requests, call.getMethod());
         if (scope == null) {

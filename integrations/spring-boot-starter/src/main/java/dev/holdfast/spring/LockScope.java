@@ -182,9 +182,10 @@ final class LockScope {
         if (usersOnThread.decrementAndGet() == 0) {
             thread.remove(this);
             try {
-                fencedOwners.forEach(owner -> owner.scopeEnded(this));
-            } finally {
                 release();
+            } finally {
+                // Deleting a claim needs a connection, and waiters for the lock may hold all of the pool's.
+                fencedOwners.forEach(owner -> owner.scopeEnded(this));
             }
         }
     }

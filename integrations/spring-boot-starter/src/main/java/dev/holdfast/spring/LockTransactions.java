@@ -40,8 +40,9 @@ final class LockTransactions implements BeanPostProcessor {
         }
 
         /**
-         * Checks leases and fences after all synchronizations and BEFORE_COMMIT listeners have run. JPA would write its changes
-         * only inside the commit, where they can wait for a row for longer than the lease, so they are written first.
+         * Checks leases and fences after all synchronizations and BEFORE_COMMIT listeners have run. JPA would write its
+         * changes only inside the commit, where they can wait for a row for longer than the lease, so they are written
+         * first.
          */
         @Override
         public void beforeCommit(TransactionExecution execution) {

@@ -3,9 +3,11 @@ package dev.holdfast.spring;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityTransaction;
 import jakarta.persistence.RollbackException;
+import java.sql.Connection;
 import java.util.List;
 import org.hibernate.FlushMode;
 import org.hibernate.Session;
+import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
 import org.springframework.orm.jpa.EntityManagerHolder;
@@ -58,8 +60,23 @@ final class PersistenceContexts {
                         && Hibernate.hasEntities(holder));
     }
 
-    /** Loaded only if Hibernate is present. JPA itself answers neither question. */
+    /** Returns the connection that the resource has kept from earlier work, if the resource is a Hibernate session. */
+    static @Nullable Connection heldConnection(@Nullable Object resource) {
+        return resource instanceof EntityManagerHolder holder
+                ? Hibernate.heldConnection(holder.getEntityManager())
+                : null;
+    }
+
+    /** Loaded only if Hibernate is present. JPA itself answers none of these questions. */
     private static final class Hibernate {
+        static @Nullable Connection heldConnection(EntityManager entityManager) {
+            if (!(entityManager.getDelegate() instanceof SessionImplementor session)) {
+                return null;
+            }
+            var logical = session.getJdbcCoordinator().getLogicalConnection();
+            return logical.isPhysicallyConnected() ? logical.getPhysicalConnection() : null;
+        }
+
         static boolean flushesManually(EntityManager entityManager) {
             return entityManager.getDelegate() instanceof Session session
                     && session.getHibernateFlushMode() == FlushMode.MANUAL;

@@ -2,6 +2,7 @@ package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.fail;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -217,6 +218,22 @@ abstract class FencedContract {
         assertThat(sold(1)).isEqualTo(2);
     }
 
+    /** Spring runs AFTER_COMMIT listeners in this callback. */
+    @Test
+    void methodCannotJoinAFinishedTransaction() {
+        List<Throwable> refusals = new ArrayList<>();
+        first.transaction(() ->
+                TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                    @Override
+                    public void afterCompletion(int status) {
+                        refusals.add(catchThrowable(() -> first.calls.fenced(first::sell)));
+                        first.calls.inNewTransaction(first::sell);
+                    }
+                }));
+        assertThat(refusals.get(0)).isInstanceOf(IllegalStateException.class).hasMessageContaining("REQUIRES_NEW");
+        assertThat(sold(1)).isEqualTo(1);
+    }
+
     @Test
     void nestedCallsShareOneClaim() {
         first.calls.fenced(() -> {
@@ -325,6 +342,11 @@ abstract class FencedContract {
             small.transaction(() -> small.calls.fenced(small::sell));
             if (jpa) {
                 openInView(small, () -> {
+                    // A session that kept the claim's connection would ignore a later choice of a routing data source.
+                    small.calls.around(
+                            ITEM,
+                            () -> assertThat(small.pool.getHikariPoolMXBean().getActiveConnections())
+                                    .isZero());
                     small.transaction(() -> small.stock(1));
                     small.calls.fenced(small::sell);
                 });

@@ -3,10 +3,17 @@ package dev.holdfast.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.LoggedWarnings;
+import dev.holdfast.lock.testing.Wait;
+import java.sql.Connection;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -57,6 +64,38 @@ class FencedTest extends FencedContract {
             work.run();
             status.setRollbackOnly();
         });
+    }
+
+    @Test
+    void warnsOnceAboutACallersSnapshot() {
+        try (FencedInstance fresh = new FencedInstance(
+                        url, false, pool -> pool.setTransactionIsolation("TRANSACTION_REPEATABLE_READ"));
+                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
+            fresh.calls.fenced(() -> fresh.calls.fenced(fresh::sell));
+            assertThat(warnings.messages()).isEmpty();
+            fresh.transaction(() -> fresh.calls.fenced(fresh::sell));
+            fresh.transaction(() -> fresh.calls.fenced(fresh::sell));
+            assertThat(warnings.messages()).singleElement().asString().contains("REPEATABLE READ", "lose updates");
+        }
+    }
+
+    /** A waiter inside a transaction keeps its connection until it is granted the lock. */
+    @Test
+    void lockIsFreeBeforeTheCallWaitsForAConnectionToDeleteItsClaim() throws Exception {
+        try (FencedInstance small = new FencedInstance(url, false, pool -> pool.setMaximumPoolSize(1))) {
+            CompletableFuture<Connection> taken = new CompletableFuture<>();
+            var call = Background.start(Executors.callable(() -> small.calls.around(List.of("item"), () -> {
+                small.transaction(small::sell);
+                taken.complete(DataSourceUtils.getConnection(small.pool));
+            })));
+            try (Connection only = taken.get(1, TimeUnit.MINUTES)) {
+                Wait.until(
+                        "the lock is free",
+                        () -> small.locks.heldLocks().orElseThrow().isEmpty());
+            }
+            call.join();
+        }
+        assertThat(sold(1)).isEqualTo(1);
     }
 
     @Test
