@@ -76,6 +76,11 @@ class ConsumerIT {
         assertThat(nettyVersions(Consumer.of(platform, "provider-" + module))).containsExactly(tested);
     }
 
+    @Test
+    void newerStubsOfJetcdBringTheirOwnVertx() throws IOException {
+        assertThat(Consumer.of("maven", "vertx-5").jars()).anyMatch(jar -> jar.startsWith("vertx-core-5."));
+    }
+
     /** The Maven application on Boot 3.5 sets {@code netty.version}. */
     @ParameterizedTest
     @CsvSource({
