@@ -46,7 +46,7 @@ FILENAME == ARGV[2] {
 
 # A test that this machine cannot run says so in its reason.
 /<skipped/ && match($0, /needs (root|Linux)[^"<,;&]*/) {
-  unmet[module ": " substr($0, RSTART, RLENGTH)]++
+  unmet[substr($0, RSTART, RLENGTH)]++
   incomplete[module, class] = incomplete[module, "*"] = 1
 }
 
@@ -126,8 +126,8 @@ END {
     wrong(field[1] ": " field[2] " has " (failures_in[key] - 3) " more failures in its report")
   }
   for (key in unmet) {
-    if (strict) wrong(key "; --strict does not allow the " unmet[key] " skipped tests")
-    else print "SKIPPED: " key " (" unmet[key] " tests)" | "sort"
+    if (strict) wrong("--strict allows no skip with the reason \"" key "\", and the reports have " unmet[key])
+    else print "SKIPPED: " key " (" unmet[key] ")" | "sort"
   }
   close("sort")
   for (i = 3; i < ARGC; i++) if (!(ARGV[i] in header)) wrong(ARGV[i] " is not a complete report")

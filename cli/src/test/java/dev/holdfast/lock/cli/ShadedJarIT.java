@@ -128,8 +128,12 @@ class ShadedJarIT {
                 directory, Map.of("HOLDFAST_URI", "//jobs"), ChildJvm.main(List.of(JAR, more), List.of(), Probe.class));
         assertThat(result.out())
                 .contains("LockConfigurationException: The provider is ambiguous")
-                .contains("etcd (dev.holdfast.lock.etcd.EtcdLockProvider in ", JAR.toString())
-                .contains("redis (dev.holdfast.lock.redis.RedisLockProvider in ", JAR.toString())
-                .contains("alpha (dev.holdfast.sample.SampleProvider$Alpha in ", more.toString());
+                .contains(
+                        "etcd (dev.holdfast.lock.etcd.EtcdLockProvider in ",
+                        JAR.getFileName().toString())
+                .contains(
+                        "redis (dev.holdfast.lock.redis.RedisLockProvider in ",
+                        JAR.getFileName().toString())
+                .contains("alpha (dev.holdfast.sample.SampleProvider$Alpha in ", "more.jar");
     }
 }

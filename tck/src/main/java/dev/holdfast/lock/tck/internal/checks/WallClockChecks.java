@@ -36,7 +36,7 @@ public interface WallClockChecks {
         if (!WallClock.isAvailable()) {
             throw new SkippedCheck(
                     SkipReason.NOT_INJECTABLE,
-                    "shifting a process's wall clock needs Linux, a C compiler (/usr/bin/cc) and a temporary directory that allows loading libraries");
+                    "shifting a process's wall clock needs Linux and a C compiler, /usr/bin/cc, and a temporary directory that allows loading libraries");
         }
         Path directory = Files.createTempDirectory("tck-clock");
         ctx.onCleanup(() -> {
