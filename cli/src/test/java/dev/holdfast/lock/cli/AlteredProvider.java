@@ -86,7 +86,11 @@ record AlteredProvider(Supplier<String> server, Supplier<LongFunction<OptionalLo
                 throws BackendException, InterruptedException {
             AcquireResult result = memory.acquire(attempt, deadline);
             return result instanceof AcquireResult.Granted granted
-                    ? new AcquireResult.Granted(new MappedTokenHold(granted.hold(), tokens), granted.confirmedAt())
+                    ? new AcquireResult.Granted(
+                            new MappedTokenHold(
+                                    granted.hold(),
+                                    tokens.apply(granted.hold().token().orElseThrow())),
+                            granted.confirmedAt())
                     : new AcquireResult.Busy(POLL);
         }
 
@@ -101,12 +105,7 @@ record AlteredProvider(Supplier<String> server, Supplier<LongFunction<OptionalLo
         }
     }
 
-    private record MappedTokenHold(Hold hold, LongFunction<OptionalLong> tokens) implements Hold {
-        @Override
-        public OptionalLong token() {
-            return tokens.apply(hold.token().orElseThrow());
-        }
-
+    private record MappedTokenHold(Hold hold, OptionalLong token) implements Hold {
         @Override
         public HoldState renew(Duration lease, long deadline) throws BackendException, InterruptedException {
             return hold.renew(lease, deadline);

@@ -11,7 +11,6 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongFunction;
 import org.junit.jupiter.api.Test;
 
 /** The demo detects providers that violate their guarantees. */
@@ -44,12 +43,12 @@ class DemoTest {
 
     @Test
     void detectsTokensThatDoNotRise() throws Exception {
-        // Each client adds a smaller offset than the previous one, so tokens fall from client to client.
+        // Each client counts its own grants, so tokens repeat in whatever order the clients take turns.
         LockProvider broken = new AlteredProvider(
                 () -> "one",
                 () -> {
-                    long more = 100_000L - 1000L * clients.getAndIncrement();
-                    return (LongFunction<OptionalLong>) token -> OptionalLong.of(token + more);
+                    AtomicInteger grants = new AtomicInteger();
+                    return token -> OptionalLong.of(grants.incrementAndGet());
                 },
                 Fencing.ORDERED);
         assertThat(run(broken)).as("%s", out).isFalse();
