@@ -21,7 +21,6 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Queue;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -209,10 +208,10 @@ class TransactionFenceTest {
     @Test
     void storedLayout() throws IOException {
         try (TransactionFence fence = claim()) {
-            Map<String, Object> row = jdbc.queryForMap("SELECT * FROM holdfast_fence");
-            assertThat(row.get("lock_key"))
+            assertThat(jdbc.queryForObject("SELECT lock_key FROM holdfast_fence", String.class))
                     .isEqualTo("36fbace98bceb2af7f9aa6ed84ce20d2413cfc46fd98dadea89692f16eebcefa");
-            assertThat(row.get("claim_id")).isEqualTo(lease.id());
+            assertThat(jdbc.queryForObject("SELECT claim_id FROM holdfast_fence", String.class))
+                    .isEqualTo(lease.id());
         }
         assertThat(rows("holdfast_fence")).isZero();
         assertThat(new ClassPathResource("dev/holdfast/lock/jdbc/R__holdfast_fence.sql")
