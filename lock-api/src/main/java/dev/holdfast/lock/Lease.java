@@ -22,7 +22,7 @@ import java.util.function.Consumer;
  * {@link LockGuarantees#exclusion()} lists. A lease cannot stop a paused holder from writing late: pass {@link #token()}
  * to the resource, and have the resource reject older tokens.
  *
- * <p><b>Close the lease, or listen for its loss.</b> A lease that has no {@linkplain #onLost loss listener} and is
+ * <p><b>Close the lease, or listen for its loss.</b> A renewed lease that has no {@linkplain #onLost loss listener} and is
  * garbage-collected without a release is logged, and its lock is released within a third of the lease. A local variable
  * that is never read again does not keep a lease reachable; try-with-resources does.
  */
@@ -93,12 +93,16 @@ public final class Lease implements AutoCloseable {
     /**
      * Returns whether the lock is still held, judged by this process's monotonic clock. Does not block and sends no
      * request. Once false, the result stays false.
+     *
+     * <p>So that a loop on this method ends, it also returns false once the client begins to {@linkplain
+     * LockClient#close() close}, if a blocking acquire returned the lease and it has no loss listener and no {@link
+     * LockRequest#awaitOnClose}. That lease is still renewed, as {@link #state()} and {@link #ensureHeld()} show.
      */
     public boolean isHeld() {
-        return state() == LeaseState.HELD;
+        return state() == LeaseState.HELD && !(handle instanceof LeaseHandle granted && granted.isAskedToStop());
     }
 
-    /** Returns whether the lease is held, lost or released, judged in the same way as {@link #isHeld()}. */
+    /** Returns whether the lease is held, lost or released, judged by this process's monotonic clock. */
     public LeaseState state() {
         return handle.state();
     }
@@ -119,7 +123,7 @@ public final class Lease implements AutoCloseable {
      * @throws LeaseLostException if the lease is lost or released
      */
     public void ensureHeld() {
-        if (!isHeld()) {
+        if (state() != LeaseState.HELD) {
             throw new LeaseLostException(
                     "Lock " + Labels.describe(name(), id()) + " is not held: " + handle.lossDetail("it was released"));
         }

@@ -139,8 +139,9 @@ public final class LockClient implements AutoCloseable {
     }
 
     /**
-     * Returns a {@link Lock} view of a lock, for code that expects that interface. The view is reentrant and owned by
-     * the thread that locked it, and its methods replace the request's wait limit. It has no conditions.
+     * Returns a {@link Lock} view of a lock, for code that expects that interface. The view is
+     * {@linkplain LockRequest#reentrant() reentrant} and owned by the thread that locked it, and its methods replace the
+     * request's wait limit. It has no conditions.
      *
      * <p>The view gives no access to the fencing token. If the lease is lost, reentering and the last {@code unlock()}
      * throw {@link LeaseLostException}, and the client's other threads stay excluded until that {@code unlock()}. The
@@ -197,7 +198,37 @@ public final class LockClient implements AutoCloseable {
      */
     public <T extends @Nullable Object, X extends Exception> T call(LockRequest request, ResultBody<T, X> body)
             throws InterruptedException, X {
-        Lease lease = engine.acquireForBody(request.spec());
+        return callAndRelease(engine.acquireForBody(request.spec()), body);
+    }
+
+    /**
+     * Runs a body like {@link #run}, unless the lock is busy. Like {@link #tryAcquire}, it does not wait by default.
+     *
+     * @return whether the body ran
+     * @throws LeaseLostException if the body completed normally but the lease was lost while it ran
+     */
+    public <X extends Exception> boolean tryRun(LockRequest request, Body<X> body) throws InterruptedException, X {
+        ResultBody<Boolean, X> reporting = lease -> {
+            body.run(lease);
+            return true;
+        };
+        return tryCall(request, reporting).isPresent();
+    }
+
+    /**
+     * Runs a body like {@link #tryRun}, and returns its result.
+     *
+     * @return the result, or empty if the lock was busy or the body returned null
+     * @throws LeaseLostException if the body completed normally but the lease was lost while it ran
+     */
+    public <T, X extends Exception> Optional<T> tryCall(LockRequest request, ResultBody<? extends @Nullable T, X> body)
+            throws InterruptedException, X {
+        Optional<Lease> lease = engine.tryAcquireForBody(request.spec());
+        return lease.isPresent() ? Optional.ofNullable(callAndRelease(lease.get(), body)) : Optional.empty();
+    }
+
+    private <T extends @Nullable Object, X extends Exception> T callAndRelease(Lease lease, ResultBody<T, X> body)
+            throws X {
         T result;
         try {
             result = body.call(lease);
@@ -466,7 +497,8 @@ public final class LockClient implements AutoCloseable {
      *       until the {@linkplain LockOptions#CLOSE_TIMEOUT close timeout}.
      *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and a warning is
      *       logged. A body that still runs ends with {@link LeaseLostException}. A lease without a listener that another
-     *       live thread has acquired stays held until its release or the close timeout.
+     *       live thread has acquired stays held until its release or the close timeout, but its
+     *       {@link Lease#isHeld()} is false from the first step on.
      *   <li>The locks are released, and the client disconnects. The lock of a body that still runs, or whose
      *       {@linkplain LockRequest#holdAtLeast minimum hold time} has not passed, is left to expire if the backend can
      *       do that. A lock whose release fails becomes free when its lease expires. All futures are completed.

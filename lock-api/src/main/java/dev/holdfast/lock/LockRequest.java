@@ -69,7 +69,7 @@ public final class LockRequest {
 
     /**
      * Holds the lock for at most this long. The lease is not extended, and becomes {@link LeaseState#LOST} at its end
-     * unless it was released.
+     * unless it was released. It lasts even if the application keeps no reference to it.
      *
      * @throws IllegalArgumentException if the lease is not positive or exceeds {@link #MAX_LEASE}
      */
@@ -86,7 +86,7 @@ public final class LockRequest {
     public LockRequest maxHold(Duration maxHold) {
         long nanos = Durations.nanos(maxHold);
         if (nanos <= 0) {
-            throw new IllegalArgumentException("maxHold must be positive, but is " + maxHold);
+            throw new IllegalArgumentException("maxHold must be positive, but is " + maxHold + Durations.RENEWAL_HINT);
         }
         return new LockRequest(spec.withMaxHold(nanos));
     }

@@ -18,7 +18,7 @@ final class LockView implements Lock {
 
     LockView(LockEngine engine, LockRequest request) {
         this.engine = engine;
-        this.request = request;
+        this.request = request.spec().reentrant() ? request : request.reentrant();
     }
 
     @Override

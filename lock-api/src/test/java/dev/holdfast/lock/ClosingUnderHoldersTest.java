@@ -44,7 +44,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             assertThat(since(0)).isLessThan(ms(4100));
             assertThat(other().tryAcquire(X)).isPresent();
             assertThat(losses).isEmpty();
-            assertThat(warnings).isEmpty();
+            assertThat(warnings).singleElement().asString().startsWith("Closing the client waits");
         });
     }
 
@@ -84,7 +84,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                     .hasMessageContaining("the client was closed");
             assertThat(since(0)).isBetween(s(29), s(36));
             assertThat(plain.isHeld()).isFalse();
-            assertThat(warnings).singleElement().asString().contains("Code under lock \"x\" is still running");
+            assertThat(warnings).hasSize(2).last().asString().contains("Code under lock \"x\" is still running");
             assertThat(events.events)
                     .anyMatch(event -> event.startsWith("lost x"))
                     .noneMatch(event -> event.startsWith("released x"));
@@ -118,7 +118,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             assertThat(group.isHeld()).isTrue();
             group.close();
             join(closing);
-            assertThat(warnings).isEmpty();
+            assertThat(warnings).singleElement().asString().startsWith("Closing the client waits");
         });
     }
 
@@ -267,7 +267,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             }
             join(closing);
             assertThat(since(0)).isLessThan(ms(3100));
-            assertThat(warnings).isEmpty();
+            assertThat(warnings).singleElement().asString().startsWith("Closing the client waits");
         });
     }
 
@@ -367,6 +367,48 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             join(startClosing(client));
             assertThat(server.size()).isZero();
             assertThat(leases).noneMatch(Lease::isHeld);
+        });
+    }
+
+    @Test
+    void aLoopOnAPlainLeaseEndsAndKeepsItsLockUntilTheRelease() throws Exception {
+        timed(() -> {
+            LockClient client = open("close-timeout", "1m");
+            CompletableFuture<Boolean> closing;
+            try (Lease lease = client.acquire(X.lease(s(1)));
+                    Lease awaited = client.acquire(LockRequest.of("y").awaitOnClose())) {
+                closing = startClosing(client);
+                while (lease.isHeld()) {
+                    time.sleep(ms(100));
+                }
+                assertThat(since(0)).isLessThanOrEqualTo(ms(100));
+                assertThat(isTakenAfter(s(3))).isTrue();
+                assertThat(awaited.isHeld()).isTrue();
+                lease.checkpoint(ms(100));
+                lease.onLost(loss -> {});
+                assertThat(lease.isHeld()).as("stays false").isFalse();
+            }
+            join(closing);
+            assertThat(since(0)).isLessThan(ms(3200));
+            assertThat(server.size()).isZero();
+        });
+    }
+
+    @Test
+    void closingNamesTheHoldersAfterOneSecond() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            join(client.call(X, lease -> {
+                CompletableFuture<Boolean> closing = startClosing(client);
+                time.sleep(ms(990));
+                assertThat(warnings).isEmpty();
+                time.sleep(s(3));
+                return closing;
+            }));
+            assertThat(warnings)
+                    .singleElement()
+                    .asString()
+                    .contains("\"x\"", '"' + Thread.currentThread().getName() + '"');
         });
     }
 }

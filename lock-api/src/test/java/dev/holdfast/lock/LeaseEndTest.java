@@ -327,4 +327,11 @@ class LeaseEndTest extends VirtualTimeTestBase {
             }
         }
     }
+
+    @Test
+    void theRefusalOfMinusOneSaysHowToRenew() {
+        assertThatThrownBy(() -> X.lease(s(-1))).hasMessageContainingAll("Omit", "renewed");
+        assertThatThrownBy(() -> X.fixedLease(s(-1))).hasMessageContainingAll("Omit", "renewed");
+        assertThatThrownBy(() -> X.maxHold(s(-1))).hasMessageContainingAll("Omit", "renewed");
+    }
 }

@@ -3,6 +3,7 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
@@ -78,6 +79,28 @@ class LostViewTest extends VirtualTimeTestBase {
             assertThat(view.tryLock(1, TimeUnit.SECONDS)).isTrue();
             time.sleep(ms(1));
             assertThat(warnings).anyMatch(warning -> warning.contains("ended without unlocking lock \"x\""));
+        });
+    }
+
+    @Test
+    void aSkippedUnlockIsExplainedWithItsThread() throws Exception {
+        timed(() -> {
+            String[] explanation = {'"' + Thread.currentThread().getName() + '"', "fixed lease", "unlock()"};
+            LockClient client = open();
+            Lock view = client.asLock(X.fixedLease(s(1)));
+            view.lock();
+            time.sleep(s(2));
+            warnings.clear();
+            for (CompletableFuture<Lease> call : List.of(start(() -> client.acquire(X)), client.acquireAsync(X))) {
+                assertThatThrownBy(() -> join(call))
+                        .cause()
+                        .isInstanceOf(LockTimeoutException.class)
+                        .hasMessageContainingAll(explanation);
+            }
+            assertThatThrownBy(view::tryLock)
+                    .isInstanceOf(LeaseLostException.class)
+                    .hasMessageContainingAll(explanation);
+            assertThat(warnings).singleElement().asString().contains(explanation);
         });
     }
 }

@@ -247,14 +247,16 @@ class RealTimeIT {
         }
     }
 
-    /** The second lease shows when the collector and the leak detector have run. */
+    /** The forgotten lease shows when the collector and the leak detector have run. */
     @Test
-    void anUnreachableLeaseWithALossListenerStaysHeld() throws Exception {
+    void anUnreachableLeaseStaysHeldIfItHasALossListenerOrIsFixed() throws Exception {
         LockRequest forgotten = LockRequest.of("forgotten");
         try (LockClient client = LockProviders.open("memory://leader");
                 LockClient other = LockProviders.open("memory://leader")) {
             client.acquire(X).onLost(loss -> {});
             client.acquireAll(List.of(LockRequest.of("grouped"))).onLost(loss -> {});
+            assertThat(client.tryAcquire(LockRequest.of("fixed").fixedLease(Duration.ofHours(1))))
+                    .isPresent();
             for (int round = 0; round < 2; round++) {
                 assertThat(client.tryAcquire(
                                 forgotten.lease(Duration.ofSeconds(1)).waitUpTo(Duration.ofSeconds(30))))
@@ -268,6 +270,7 @@ class RealTimeIT {
             }
             assertThat(other.tryAcquire(X)).isEmpty();
             assertThat(other.tryAcquire(LockRequest.of("grouped"))).isEmpty();
+            assertThat(other.tryAcquire(LockRequest.of("fixed"))).isEmpty();
         }
     }
 

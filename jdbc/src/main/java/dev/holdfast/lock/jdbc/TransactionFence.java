@@ -2,6 +2,7 @@ package dev.holdfast.lock.jdbc;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockTimeoutException;
@@ -146,7 +147,7 @@ public final class TransactionFence implements AutoCloseable {
     public void verify(Connection transaction) {
         try {
             requireTransaction(transaction);
-            if (!closed && lease.isHeld() && lockClaim(transaction)) {
+            if (!closed && lease.state() == LeaseState.HELD && lockClaim(transaction)) {
                 return;
             }
             transaction.rollback();
@@ -175,7 +176,7 @@ public final class TransactionFence implements AutoCloseable {
     }
 
     private void reject() {
-        if (lease.isHeld()) {
+        if (lease.state() == LeaseState.HELD) {
             if (closed || source == null) {
                 throw new IllegalStateException("Cannot commit under " + lease + ": "
                         + (closed

@@ -7,6 +7,10 @@ import java.util.concurrent.TimeUnit;
 
 /** Converts, validates and formats durations. */
 public final class Durations {
+    /** Ends the refusal of a lease or maximum hold time that is not positive. */
+    public static final String RENEWAL_HINT =
+            ". Omit the setting to have the lease renewed until the release, which a leaseTime of -1 means in Redisson";
+
     private static final Duration LONGEST = Duration.ofNanos(Long.MAX_VALUE);
 
     private Durations() {}
@@ -23,7 +27,7 @@ public final class Durations {
     /** Returns the lease, or throws IllegalArgumentException if it is not positive or is too long. */
     public static Duration requireLease(Duration lease, Duration longest) {
         if (Objects.requireNonNull(lease, "lease").isNegative() || lease.isZero()) {
-            throw new IllegalArgumentException("The lease must be positive, but is " + lease);
+            throw new IllegalArgumentException("The lease must be positive, but is " + lease + RENEWAL_HINT);
         }
         if (lease.compareTo(longest) > 0) {
             throw new IllegalArgumentException("The lease must be at most " + longest + ", but is " + lease);

@@ -90,9 +90,15 @@ public final class AcquireCall {
     /** Runs the call on the current thread. Returns the lease, or null if the lock stayed busy. */
     @Nullable
     Lease run() throws InterruptedException {
+        // A group passes on the rest of an unlimited wait. Another holder's permit can end the wait for a permit.
+        boolean checkForOwnLock = waitNanos > RequestSpec.UNLIMITED / 2 && request.permits() <= 1;
         try {
             while (next() != null) {
                 Pause pause = step();
+                if (checkForOwnLock && !done && wasBusy()) {
+                    checkForOwnLock = false;
+                    engine.warnIfWaitingForItself(request.name());
+                }
                 if (pause != null) {
                     config.time().await(pause.signal(), pause.deadline());
                 }
@@ -156,6 +162,7 @@ public final class AcquireCall {
     }
 
     private @Nullable Pause awaitExit(ViewHolds.Holder holder) {
+        client.views().reportIfStale(holder);
         if (Deadlines.hasPassed(config.time(), startedAt + waitNanos)) {
             return null;
         }

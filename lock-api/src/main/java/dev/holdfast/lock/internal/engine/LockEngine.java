@@ -14,6 +14,7 @@ import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Waiting;
+import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.internal.config.Requirements;
@@ -25,6 +26,7 @@ import dev.holdfast.lock.internal.engine.semaphore.Semaphores;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.LockTable;
+import dev.holdfast.lock.internal.engine.state.ViewHolds;
 import dev.holdfast.lock.internal.event.ListenerRegistry;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
@@ -33,9 +35,12 @@ import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
 import java.lang.ref.Reference;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -45,6 +50,12 @@ import org.jspecify.annotations.Nullable;
 /** The entry point for the public client. It owns the state that exists before the backend is open. Thread-safe. */
 public final class LockEngine implements Semaphores.Engine {
     public static final long DEFAULT_WAIT = Duration.ofSeconds(10).toNanos();
+
+    private static final String HOW_TO_REENTER = "to reenter a lock, both requests must use reentrant() or the same"
+            + " owner(), and a shared lease cannot be upgraded";
+
+    /** The lock of each thread's latest warning, because a thread that hands its leases on waits for them repeatedly. */
+    private final Map<Thread, String> warnedAboutOwnLock = Collections.synchronizedMap(new WeakHashMap<>());
 
     private final EngineConfig config;
     private final ClientState client;
@@ -151,7 +162,38 @@ public final class LockEngine implements Semaphores.Engine {
         long waitNanos = request.waitNanosOr(DEFAULT_WAIT);
         Lease lease = acquireOrNull(request, waitNanos, AcquireCall.Style.BLOCKING);
         if (lease == null) {
-            throw EngineErrors.timedOut(request, waitNanos, table.isHeldByCurrentThread(request.name()));
+            throw timedOut(request, waitNanos, table.isHeldByCurrentThread(request.name()));
+        }
+        return lease;
+    }
+
+    /** Returns the exception for a lock that stayed busy. */
+    public LockTimeoutException timedOut(RequestSpec request, long waitNanos, boolean heldByCaller) {
+        if (heldByCaller) {
+            return EngineErrors.timedOut(request, waitNanos, "The current thread already holds it; " + HOW_TO_REENTER);
+        }
+        ViewHolds.Holder stale = client.views().staleHolder(request.name(), request.shared());
+        return EngineErrors.timedOut(request, waitNanos, stale == null ? null : stale.explain());
+    }
+
+    /** Warns if the current thread, whose wait has no limit, has acquired the lock itself. */
+    void warnIfWaitingForItself(String name) {
+        Thread thread = Thread.currentThread();
+        if (table.isHeldByCurrentThread(name) && !name.equals(warnedAboutOwnLock.put(thread, name))) {
+            client.log().log(
+                    System.Logger.Level.WARNING,
+                    "Thread " + Names.quoted(thread.getName())
+                            + " waits without a limit for lock " + Names.quoted(name)
+                            + ", which it has acquired itself and not"
+                            + " released; " + HOW_TO_REENTER);
+        }
+    }
+
+    /** Acquires a lock like {@link #tryAcquire} for a body on the current thread. */
+    public Optional<Lease> tryAcquireForBody(RequestSpec request) throws InterruptedException {
+        Optional<Lease> lease = tryAcquire(request);
+        if (lease.isPresent()) {
+            beginBody(lease.get(), Thread.currentThread(), false);
         }
         return lease;
     }

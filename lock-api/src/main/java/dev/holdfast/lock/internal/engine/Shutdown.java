@@ -4,6 +4,7 @@ import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.internal.JvmShutdown;
 import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
@@ -19,6 +20,7 @@ import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -37,6 +39,11 @@ final class Shutdown {
     /** The wait for plain leases ends this much earlier for each lock, so that thousands can still be released. */
     private static final long TIME_PER_RELEASE = Duration.ofMillis(1).toNanos();
 
+    /** How long closing waits for holders before it names them in the log. */
+    private static final long REPORT_DELAY = Duration.ofSeconds(1).toNanos();
+
+    private static final int MAX_REPORTED_HOLDERS = 10;
+
     private static final long BODY_POLL_INTERVAL = Duration.ofMillis(10).toNanos();
     private static final LeaseLoss CLIENT_CLOSED =
             new LeaseLoss(LeaseLoss.Cause.SESSION_ENDED, "the client was closed");
@@ -52,6 +59,8 @@ final class Shutdown {
 
     // Used only by the closing thread.
     private long deadline;
+    private long reportAt;
+    private boolean reported;
     private boolean interrupted;
 
     Shutdown(EngineConfig config, LockBackend backend, ClientState client, Releaser releaser, CleanupRetrier cleanup) {
@@ -78,9 +87,11 @@ final class Shutdown {
         }
         closingThreadId = Thread.currentThread().getId();
         deadline = timeoutAt;
+        reportAt = time.nanoTime() + REPORT_DELAY;
         interrupted = Thread.interrupted();
         try {
             client.limiter().wakeAll();
+            client.table().openLocks().forEach(HeldLock::markClosing);
             awaitHolders(HeldLock::protectsAnotherThread, timeoutAt);
             if (!Deadlines.hasPassed(time, timeoutAt)) {
                 // Loss listeners need time to stop their work, so they are called before the wait for plain leases.
@@ -122,11 +133,38 @@ final class Shutdown {
     private void awaitHolders(Predicate<HeldLock> inUse, long timeoutAt) {
         boolean waited = false;
         for (HeldLock lock : client.table().openLocks()) {
-            waited |= awaitWhile(() -> inUse.test(lock), timeoutAt);
+            waited |= awaitWhile(() -> inUse.test(lock), Deadlines.earlier(reportAt, timeoutAt));
+            if (!reported && inUse.test(lock) && !Deadlines.hasPassed(time, timeoutAt)) {
+                reported = true;
+                Log.runAndLogFailure(this::reportHolders);
+            }
+            awaitWhile(() -> inUse.test(lock), timeoutAt);
         }
         if (waited) {
             deadline = Deadlines.later(deadline, Deadlines.earlier(time.nanoTime(), timeoutAt) + GRACE);
         }
+    }
+
+    private void reportHolders() {
+        List<HeldLock> awaited = client.table().openLocks().stream()
+                .filter(HeldLock::isUsedByAnotherThread)
+                .toList();
+        StringJoiner holders = new StringJoiner(", ");
+        awaited.stream()
+                .limit(MAX_REPORTED_HOLDERS)
+                .map(Shutdown::describeHolder)
+                .forEach(holders::add);
+        if (awaited.size() > MAX_REPORTED_HOLDERS) {
+            holders.add("and " + (awaited.size() - MAX_REPORTED_HOLDERS) + " more locks");
+        }
+        Log.warnDuringShutdown("Closing the client waits until close-timeout for the release of " + holders
+                + ". To shut down sooner, stop that work before you close the client");
+    }
+
+    private static String describeHolder(HeldLock lock) {
+        Thread thread = lock.attempt().caller().thread();
+        return "lock " + Names.quoted(lock.attempt().name()) + " (acquired "
+                + (thread == null ? "asynchronously" : "by thread " + Names.quoted(thread.getName())) + ")";
     }
 
     private void endAndFree(Predicate<HeldLock> selected) {

@@ -69,7 +69,8 @@ public final class GrantAcceptor {
             throw e;
         }
         HeldLock lock = new HeldLock(config.time(), releaser, entry, attempt, grant.hold(), validity);
-        LeaseHandle handle = lock.addHandle(attempt.caller().thread());
+        LeaseHandle handle =
+                lock.addHandle(attempt.caller().thread(), attempt.caller().owner());
         List<LockAttempt> displaced = table.recordGrant(entry, attempt);
         try {
             try {

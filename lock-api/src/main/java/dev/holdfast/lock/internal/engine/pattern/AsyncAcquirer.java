@@ -104,7 +104,7 @@ public final class AsyncAcquirer {
         long waitNanos = request.waitNanosOr(LockEngine.DEFAULT_WAIT);
         start(request, waitNanos, AcquireCall.Style.ASYNC, result, lease -> {
             if (lease == null) {
-                result.completeExceptionally(EngineErrors.timedOut(request, waitNanos, false));
+                result.completeExceptionally(engine.timedOut(request, waitNanos, false));
             } else {
                 onGrant.accept(lease);
             }

@@ -95,16 +95,16 @@ public final class EngineErrors {
         return null;
     }
 
-    public static LockTimeoutException timedOut(RequestSpec request, long waitNanos, boolean heldByCaller) {
+    /** Returns the exception for a busy lock. The reason is null unless the cause is inside this client. */
+    public static LockTimeoutException timedOut(RequestSpec request, long waitNanos, @Nullable String reason) {
         String waited = "Timed out after " + Durations.show(Duration.ofNanos(waitNanos)) + " waiting for ";
         if (request.permits() > 0) {
             return new LockTimeoutException(waited + "a permit of lock " + Names.quoted(request.name()) + " (permits("
                     + request.permits() + ")); the permits were held, or other callers were ahead");
         }
         return new LockTimeoutException(waited + "lock " + Names.quoted(request.name())
-                + (heldByCaller
-                        ? ". The current thread already holds it; to reenter a lock, both requests must use"
-                                + " reentrant() or the same owner(), and a shared lease cannot be upgraded"
+                + (reason != null
+                        ? ". " + reason
                         : request.shared()
                                 ? ", which a writer holds or waits for"
                                 : ", which is held by another owner"));

@@ -78,6 +78,7 @@ public final class HeldLock extends Repairable {
 
     private volatile @Nullable Throwable renewalFailure;
     private volatile boolean deferred;
+    private volatile boolean closing;
     private volatile boolean rejectedByResource;
 
     // Maintained by the RenewalSchedule.
@@ -269,6 +270,15 @@ public final class HeldLock extends Repairable {
         return all == null ? CompletableFuture.completedFuture(null) : all.whenReturned();
     }
 
+    /** Records that the client has begun to close. */
+    public void markClosing() {
+        closing = true;
+    }
+
+    boolean isClosingWithoutBody() {
+        return closing && !hasHandle(LeaseHandle::hasRunningBody);
+    }
+
     /** Returns whether closing the client on the current thread has to wait for a body under this lock. */
     public boolean protectsAnotherThread() {
         return isValid() && hasHandle(LeaseHandle::protectsAnotherThread);
@@ -301,9 +311,9 @@ public final class HeldLock extends Repairable {
     }
 
     /** Adds the handle of a lease that this thread acquires, or that belongs to no thread. */
-    public LeaseHandle addHandle(@Nullable Thread thread) {
+    public LeaseHandle addHandle(@Nullable Thread thread, @Nullable Object owner) {
         return mutex.get(() -> {
-            LeaseHandle handle = new LeaseHandle(this, thread, !handles.isEmpty());
+            LeaseHandle handle = new LeaseHandle(this, thread, owner, !handles.isEmpty());
             handles.add(handle);
             return handle;
         });
@@ -315,8 +325,13 @@ public final class HeldLock extends Repairable {
      */
     @Nullable
     LeaseHandle reenter(Object owner, @Nullable Thread thread) {
-        return mutex.get(() ->
-                !handles.isEmpty() && owner.equals(attempt.caller().owner()) && isValid() ? addHandle(thread) : null);
+        return mutex.get(() -> isHeldBy(owner) ? addHandle(thread, owner) : null);
+    }
+
+    /** Returns whether the hold is valid, and the owner has one of its leases. */
+    boolean isHeldBy(@Nullable Object owner) {
+        return owner != null
+                && mutex.get(() -> isValid() && handles.stream().anyMatch(handle -> handle.isOwnedBy(owner)));
     }
 
     /** Removes a handle. Returns true if that ended the hold, in which case the caller must free the lock. */

@@ -10,6 +10,7 @@ import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import dev.holdfast.lock.spi.LeaseSource;
+import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.OptionalInt;
@@ -28,12 +29,16 @@ public final class LeaseHandle implements LeaseSource {
     /** The thread that acquired the lease, or null after an asynchronous call. */
     private final @Nullable Thread acquirer;
 
+    /** The owner that can reenter the lock while this lease holds it, or null. */
+    private final @Nullable Object owner;
+
     private final boolean reentry;
     private final AtomicBoolean released = new AtomicBoolean();
     /** Whether this handle was released while other handles kept the lock, so that a later loss does not concern it. */
     private volatile boolean detached;
 
     private volatile boolean hasLossListener;
+    private volatile boolean askedToStop;
     /** The thread that began work under this lease which closing the client waits for, if there is one. */
     private volatile @Nullable Thread bodyThread;
     /** Whether that work can continue on other threads. Written after {@link #bodyThread}. */
@@ -45,15 +50,16 @@ public final class LeaseHandle implements LeaseSource {
 
     private volatile Runnable onDetach = () -> {};
 
-    LeaseHandle(HeldLock lock, @Nullable Thread acquirer, boolean reentry) {
+    LeaseHandle(HeldLock lock, @Nullable Thread acquirer, @Nullable Object owner, boolean reentry) {
         this.lock = lock;
         this.acquirer = acquirer;
+        this.owner = owner;
         this.reentry = reentry;
     }
 
     /** Returns another handle on this lock. Its release runs the action, while this handle keeps the lock. */
     public LeaseHandle nested(Runnable onRelease) {
-        LeaseHandle nested = lock.addHandle(null);
+        LeaseHandle nested = lock.addHandle(null, owner);
         nested.onDetach = onRelease;
         return nested;
     }
@@ -100,6 +106,14 @@ public final class LeaseHandle implements LeaseSource {
     public LeaseState state() {
         LeaseState ofLock = lock.state();
         return released.get() && (ofLock == LeaseState.HELD || detached) ? LeaseState.RELEASED : ofLock;
+    }
+
+    /** Returns whether a closing client has no other way to end the work under this lease. Once true, it stays true. */
+    public boolean isAskedToStop() {
+        if (lock.isClosingWithoutBody() && acquirer != null && !hasLossListener) {
+            askedToStop = true;
+        }
+        return askedToStop;
     }
 
     /** Returns the time until the lease expires, or zero if it is not held. */
@@ -208,9 +222,15 @@ public final class LeaseHandle implements LeaseSource {
         var unused = releaseAsync();
     }
 
-    /** Returns whether the lease has to be released once it is unreachable. A loss listener shows that it is in use. */
+    /**
+     * Returns whether the lease has to be released once it is unreachable. A loss listener shows that the lease is in
+     * use, and a fixed lease ends by itself.
+     */
     public boolean canLeak() {
-        return !released.get() && !hasLossListener && lock.isOpen();
+        return !released.get()
+                && !hasLossListener
+                && lock.isOpen()
+                && lock.attempt().caller().request().renewed();
     }
 
     /** Releases this lease after a failure, which may have left an earlier release unfinished. Needs no memory. */
@@ -262,6 +282,16 @@ public final class LeaseHandle implements LeaseSource {
 
     boolean isUsedByCurrentThread() {
         return protectsCurrentThread() || (!hasLossListener && acquirer == Thread.currentThread());
+    }
+
+    boolean isOwnedBy(Object other) {
+        if (owner instanceof ThreadOwner call && other instanceof Thread thread) {
+            return call.actsFor(thread);
+        }
+        if (other instanceof ThreadOwner call && owner instanceof Thread thread) {
+            return call.actsFor(thread);
+        }
+        return other.equals(owner);
     }
 
     /** Returns whether this lease has reentered a hold that is still valid. */

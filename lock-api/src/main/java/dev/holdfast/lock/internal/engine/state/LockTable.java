@@ -58,8 +58,9 @@ public final class LockTable {
                 candidates.addAll(readers.holding(request.name()));
             }
             for (LockAttempt holder : candidates) {
-                if (owner != null && owner.equals(holder.caller().owner()) && holder.holdsLock()) {
-                    return holder.heldLock();
+                HeldLock lock = holder.heldLock();
+                if (lock != null && lock.isHeldBy(owner)) {
+                    return lock;
                 }
             }
             return null;

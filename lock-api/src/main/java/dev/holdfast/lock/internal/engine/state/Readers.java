@@ -51,9 +51,7 @@ final class Readers {
     void requireNoUpgrade(String name, @Nullable Object owner) {
         for (LockAttempt reader : byName.getOrDefault(name, Set.of())) {
             HeldLock lock = reader.heldLock();
-            if (lock != null
-                    && lock.isValid()
-                    && ((owner != null && owner.equals(reader.caller().owner())) || lock.blocksCurrentThread())) {
+            if (lock != null && lock.isValid() && (lock.isHeldBy(owner) || lock.blocksCurrentThread())) {
                 throw EngineErrors.upgrade(name);
             }
         }

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.engine.state;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.internal.BoundedExecutor;
 import dev.holdfast.lock.internal.Names;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +35,7 @@ public final class ViewHolds implements MaintenanceLoop.Job {
         public final CompletableFuture<Void> left = new CompletableFuture<>();
         final Lease lease;
         final LeaseHandle handle;
+        final AtomicBoolean reported = new AtomicBoolean();
         // Used only by the holding thread.
         int reads;
         int writes;
@@ -40,6 +43,14 @@ public final class ViewHolds implements MaintenanceLoop.Job {
         Holder(Lease lease, LeaseHandle handle) {
             this.lease = lease;
             this.handle = handle;
+        }
+
+        /** Explains why a holder whose lease has ended keeps other callers out. */
+        public String explain() {
+            return "Thread " + Names.quoted(thread.getName()) + " has not unlocked its view of lock "
+                    + Names.quoted(handle.name()) + ", whose lease has ended (" + handle.lossDetail("it was released")
+                    + "). This client cannot grant the lock until that thread calls unlock(); call it in a finally"
+                    + " block, also after a loss";
         }
 
         void add(boolean shared, int holds) {
@@ -72,7 +83,7 @@ public final class ViewHolds implements MaintenanceLoop.Job {
     /**
      * Reenters the lock if the current thread holds one of its views, and returns whether it did.
      *
-     * @throws dev.holdfast.lock.LeaseLostException if that thread's lease is lost
+     * @throws LeaseLostException if that thread's lease is lost
      * @throws IllegalStateException if a reader asks to write
      */
     public boolean reenter(String name, boolean shared) {
@@ -83,7 +94,9 @@ public final class ViewHolds implements MaintenanceLoop.Job {
         if (!shared && holder.handle.isShared()) {
             throw EngineErrors.upgrade(name);
         }
-        holder.lease.ensureHeld();
+        if (!holder.lease.isHeld()) {
+            throw new LeaseLostException(holder.explain());
+        }
         holder.add(shared, 1);
         return true;
     }
@@ -106,6 +119,13 @@ public final class ViewHolds implements MaintenanceLoop.Job {
     /** Returns another thread that holds a view in conflict with this mode although its lease has ended, or null. */
     public @Nullable Holder staleHolder(String name, boolean shared) {
         return find(name, other -> conflicts(other, shared) && other.handle.state() != LeaseState.HELD);
+    }
+
+    /** Warns once about a holder that keeps a caller out although its lease has ended. */
+    public void reportIfStale(Holder holder) {
+        if (holder.handle.state() == LeaseState.LOST && !holder.reported.getAndSet(true)) {
+            log.log(System.Logger.Level.WARNING, holder.explain());
+        }
     }
 
     /** Returns another thread that holds a conflicting view under an earlier grant than this lease's, or null. */

@@ -1,0 +1,19 @@
+package dev.holdfast.lock.spi.support;
+
+import dev.holdfast.lock.LockRequest;
+
+/**
+ * An {@linkplain LockRequest#owner owner} that acts for a thread during part of its hold. A framework uses it for a call
+ * whose work can outlast the thread's part, so that only code inside or around the call shares the lock.
+ */
+@FunctionalInterface
+public interface ThreadOwner {
+    /**
+     * Returns whether this owner and the thread's {@linkplain LockRequest#reentrant() reentrant} requests count as one
+     * owner now. The client asks when one of the two requests a lock that the other holds. It can ask on any thread, and
+     * under its own mutex, so this method must not block or call the client.
+     *
+     * @throws IllegalStateException to fail the request, if reentering is unsafe and waiting would never end
+     */
+    boolean actsFor(Thread thread);
+}
