@@ -15,6 +15,7 @@ import org.springframework.transaction.interceptor.TransactionAspectSupport;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ReflectionUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /** Makes the caller's transactions keep the locks of an annotated method that can write in them. */
@@ -81,6 +82,14 @@ final class CallerTransactions {
 
     /** Reads {@code @Transactional} and selects its manager in the same way as Spring's interceptor. */
     private static final class Declarations extends TransactionAspectSupport {
+        /** Since Spring Framework 6.2, a qualifier on the bean's class can select the manager. */
+        private static final boolean SELECTS_BY_CLASS = ReflectionUtils.findMethod(
+                        TransactionAspectSupport.class,
+                        "determineTransactionManager",
+                        TransactionAttribute.class,
+                        Class.class)
+                != null;
+
         Declarations(BeanFactory beans) {
             setBeanFactory(beans);
             var advisor = beans.getBeanProvider(BeanFactoryTransactionAttributeSourceAdvisor.class)
@@ -108,11 +117,18 @@ final class CallerTransactions {
             return source == null ? null : source.getTransactionAttribute(method, targetClass);
         }
 
+        @SuppressWarnings("deprecation")
+        private @Nullable TransactionManager select(@Nullable TransactionAttribute attribute, Class<?> targetClass) {
+            return SELECTS_BY_CLASS
+                    ? determineTransactionManager(attribute, targetClass)
+                    : determineTransactionManager(attribute);
+        }
+
         /** Returns the manager of the method's transaction, or null if the method declares none. */
         @Nullable
         TransactionManager manager(Method method, Class<?> targetClass) {
             TransactionAttribute attribute = attribute(method, targetClass);
-            return attribute == null ? null : determineTransactionManager(attribute, targetClass);
+            return attribute == null ? null : select(attribute, targetClass);
         }
 
         /** Returns the manager whose transaction is suspended for the whole method, or null if none is known. */
@@ -122,7 +138,7 @@ final class CallerTransactions {
             boolean suspends = attribute != null
                     && (attribute.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
                             || attribute.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NOT_SUPPORTED);
-            return suspends ? determineTransactionManager(attribute, targetClass) : null;
+            return suspends ? select(attribute, targetClass) : null;
         }
     }
 }
