@@ -6,6 +6,8 @@ import org.springframework.util.ClassUtils;
 /** Tells which of the libraries that {@link DistributedLock} cooperates with are on the class path. */
 final class OptionalLibraries {
     static final boolean TRANSACTIONS = isPresent("org.springframework.transaction.TransactionManager");
+    static final boolean TRANSACTION_LISTENERS =
+            isPresent("org.springframework.transaction.ConfigurableTransactionManager");
     static final boolean JDBC = TRANSACTIONS && isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
     static final boolean JPA = TRANSACTIONS
             && isPresent("org.springframework.orm.jpa.EntityManagerHolder")
