@@ -89,6 +89,12 @@ public final class CurrentLock {
                         .isPresent();
     }
 
+    /** Returns whether the reactive call that runs on this thread has the lease. */
+    static boolean isInReactiveCall(Lease lease) {
+        Binding reactive = REACTIVE.get();
+        return reactive != null && lease.equals(reactive.leases().apply(lease.name()));
+    }
+
     /** Sets the reactive call that runs on this thread, and returns the previous one. */
     static @Nullable Binding bind(@Nullable Binding binding) {
         Binding previous = REACTIVE.get();

@@ -15,7 +15,8 @@ import java.lang.annotation.Target;
  * transactions that it ran in have completed, and any returned {@code CompletionStage} has completed. If a loss is
  * found before a commit, the transaction rolls back and the call throws {@link LeaseLostException}. If it is found
  * later, even by the release, the exception has {@link LeaseLostException#isCommitted()} set. Nested annotated calls are
- * reentrant. As with {@code @Transactional}, calls on {@code this} bypass the annotation.
+ * reentrant. A synchronous method also shares its lock with its thread's {@code reentrant()} requests and {@code asLock}
+ * views. As with {@code @Transactional}, calls on {@code this} bypass the annotation.
  *
  * <p>A method that returns a {@code Mono} or {@code Flux} acquires the lock for each subscription, and a Kotlin
  * suspending function for each call, without blocking a thread. The lock is held until the work ends or is cancelled.

@@ -47,9 +47,9 @@ final class FencedMethod {
     }
 
     /** Returns a new owner, or that of the scope to reenter. A late claim would not cover that scope's reads. */
-    FencedOwner owner(LockRequest request, @Nullable LockScope holder) {
+    FencedOwner owner(LockedMethod settings, LockRequest request, @Nullable LockScope holder) {
         if (holder == null) {
-            return new FencedOwner(database.get(), request.name());
+            return new FencedOwner(settings, request, database.get());
         }
         if (holder.owner(request.name()) instanceof FencedOwner owner
                 && owner.database().isSameAs(database.get())) {

@@ -1,6 +1,7 @@
 package dev.holdfast.spring;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.jdbc.TransactionFence;
 import java.time.Duration;
 import java.util.Objects;
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * The owner of a fenced lock, with its claim. Calls that reenter the lock share the owner, so a grant claims once. The
  * scope that claims is the outermost, and ends last.
  */
-final class FencedOwner {
+final class FencedOwner extends CallOwner {
     private final FencedDatabase database;
     private final String name;
 
@@ -20,9 +21,10 @@ final class FencedOwner {
     /** Null until the claim has succeeded. */
     private @Nullable TransactionFence fence;
 
-    FencedOwner(FencedDatabase database, String name) {
+    FencedOwner(LockedMethod method, LockRequest request, FencedDatabase database) {
+        super(method, request);
         this.database = database;
-        this.name = name;
+        this.name = request.name();
     }
 
     FencedDatabase database() {

@@ -159,9 +159,10 @@ final class LockInterceptor implements MethodInterceptor {
             }
             FencedMethod fenced = method.fenced();
             if (fenced != null) {
-                owners.put(request.name(), fenced.owner(request, holder));
+                owners.put(request.name(), fenced.owner(method, request, holder));
             } else {
-                owners.put(request.name(), holder == null ? new Object() : holder.owner(request.name()));
+                owners.put(
+                        request.name(), holder == null ? new CallOwner(method, request) : holder.owner(request.name()));
             }
         }
         return owners;

@@ -18,9 +18,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The locks of one annotated call. They are released when the method, its transactions and its returned future have all
  * ended.
- *
- * <p>Each scope has its own lock owners instead of the thread. Otherwise the thread's next call would reenter a lock
- * that an unfinished future still needs.
  */
 final class LockScope {
     private final LockClient client;
@@ -72,6 +69,11 @@ final class LockScope {
 
     private LockScope enter() {
         thread.enter(this);
+        for (Object owner : owners.values()) {
+            if (owner instanceof CallOwner call) {
+                call.entered(thread);
+            }
+        }
         return this;
     }
 
@@ -170,6 +172,11 @@ final class LockScope {
     void futureEnded() {
         Objects.requireNonNull(future).countDown();
         release();
+    }
+
+    boolean hasPendingFuture() {
+        CountDownLatch pending = future;
+        return pending != null && pending.getCount() > 0;
     }
 
     /** Waits for the future that the method returned, if there is one. Returns false after the timeout. */

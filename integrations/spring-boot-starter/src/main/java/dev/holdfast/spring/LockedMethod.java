@@ -142,8 +142,7 @@ final class LockedMethod {
     }
 
     private void checkFenced(Class<?> targetClass) {
-        boolean asynchronous = Future.class.isAssignableFrom(method.getReturnType())
-                || returns(CompletionStage.class)
+        boolean asynchronous = returnsFuture()
                 || AnnotatedElementUtils.hasAnnotation(method, Async.class)
                 || AnnotatedElementUtils.hasAnnotation(targetClass, Async.class);
         require(
@@ -154,6 +153,13 @@ final class LockedMethod {
                 permits == 1 && locks.stream().noneMatch(Lock::shared),
                 "fenced = true admits one holder at a time; remove either fenced, or shared and permits");
         require(OptionalLibraries.JDBC, "fenced = true needs JDBC or JPA transactions; add spring-jdbc");
+        require(
+                OptionalLibraries.TRANSACTION_LISTENERS,
+                "fenced = true cannot observe commits before Spring Framework 6.1; upgrade to Spring Boot 3.2 or newer");
+    }
+
+    private boolean returnsFuture() {
+        return Future.class.isAssignableFrom(method.getReturnType()) || returns(CompletionStage.class);
     }
 
     /** Returns null unless the method is fenced. */
@@ -204,6 +210,17 @@ final class LockedMethod {
             throw new IllegalStateException(describe(method) + " cannot upgrade the lock " + request.name()
                     + ": its caller or its transaction holds that lock with shared = true. Call it after the reading"
                     + " method and its transaction have ended, or lock exclusively from the start");
+        }
+    }
+
+    /** Refuses a call that cannot reenter a lock which its thread has taken without an annotation. */
+    void requireSafeUnderThreadsHold(LockRequest request) {
+        if (fenced != null || (returnsFuture() && !request.isShared())) {
+            throw new IllegalStateException(describe(method) + " cannot reenter " + request + ", which its thread holds"
+                    + " through reentrant() or asLock(): "
+                    + (fenced != null
+                            ? "the fence would not cover the caller's reads. Take the lock first in a method with fenced = true"
+                            : "the returned future would run beside the caller. Release the lock before the call"));
         }
     }
 

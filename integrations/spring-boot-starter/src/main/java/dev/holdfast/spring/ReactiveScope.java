@@ -5,6 +5,7 @@ import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -85,7 +86,7 @@ final class ReactiveScope {
         }
         Sinks.Empty<Void> callEnded = Sinks.empty();
         return Mono.create(granted -> {
-            CompletableFuture<?> call = key.client().callAsync(request, lease -> {
+            CompletableFuture<?> call = key.client().callAsync(refusingBlockingReentry(request, key), lease -> {
                 awaitAtRelease(callEnded.asMono());
                 Sinks.Empty<Void> leaseLost = Sinks.empty();
                 Hold hold = new Hold(this, lease, method.permits(), leaseLost.asMono());
@@ -106,6 +107,21 @@ final class ReactiveScope {
                 callEnded.tryEmitEmpty();
             });
         });
+    }
+
+    /** Makes a thread's reentrant request inside the method fail, instead of waiting for the method's own lock. */
+    private LockRequest refusingBlockingReentry(LockRequest request, Key key) {
+        ThreadOwner owner = thread -> {
+            Hold hold = holds.get(key);
+            if (hold != null && CurrentLock.isInReactiveCall(hold.lease())) {
+                throw new IllegalStateException(
+                        "Cannot reenter " + request + " through reentrant() or asLock(), because a"
+                                + " reactive method holds it and belongs to no thread; use a nested reactive method with"
+                                + " @DistributedLock");
+            }
+            return false;
+        };
+        return request.isShared() || method.permits() > 1 ? request : request.owner(owner);
     }
 
     /** Removes an exclusive lock from the map, so that concurrent calls of one transaction cannot reenter it together. */
