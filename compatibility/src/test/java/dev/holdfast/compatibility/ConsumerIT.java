@@ -2,6 +2,7 @@ package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.compatibility.migrated.MigratedMain;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
@@ -33,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class ConsumerIT {
     private static final List<String> PLATFORMS =
-            List.of("maven", "boot-3.3", "boot-3.5", "boot-4", "quarkus", "gradle", "gradle-boot-3.5");
+            List.of("maven", "boot-3.2", "boot-3.5", "boot-4", "quarkus", "gradle", "gradle-boot-3.5");
     private static final Pattern NETTY = Pattern.compile("netty-(?!tcnative).*-(\\d[\\d.]*Final).*");
     private static final String LOCK = "item:1";
 
@@ -58,8 +59,8 @@ class ConsumerIT {
             for (String platform : PLATFORMS) {
                 Consumer application = Consumer.of(platform, "provider-" + module);
                 String failure = application.failureOf(ContendedLockMain.class, servers.uri());
-                if (scheme.equals("mongodb") && platform.equals("boot-3.3")) {
-                    // This platform chooses version 5.0 of the driver.
+                if (scheme.equals("mongodb") && platform.equals("boot-3.2")) {
+                    // This platform chooses version 4.11 of the driver.
                     assertThat(failure).contains("driver is too old");
                 } else {
                     failures.add(failure);
@@ -143,6 +144,34 @@ class ConsumerIT {
     }
 
     @Test
+    void migratedApplicationWorksOnTheOldestSupportedBoot() throws Exception {
+        try (Servers redis = Servers.start("redis")) {
+            assertThat(Consumer.of("boot-3.2", "migrated")
+                            .failureOf(
+                                    MigratedMain.class,
+                                    "--holdfast.uri=" + redis.uri(),
+                                    "--holdfast.options.layout=redisson"))
+                    .isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"boot-2.7", "boot-3.1"})
+    void olderBootLocksButWarnsAndRefusesToFence(String platform) throws Exception {
+        assertThat(Consumer.of(platform, "migrated").failureOf(MigratedMain.class, "--holdfast.uri=memory:"))
+                .contains(
+                        "commits even after a lost lease",
+                        "Started MigratedMain",
+                        "fenced = true cannot observe commits");
+    }
+
+    @Test
+    void bootThatIgnoresTheStarterDoesNotStart() throws Exception {
+        assertThat(Consumer.of("boot-2.6", "migrated").failureOf(MigratedMain.class, "--holdfast.uri=memory:"))
+                .contains("Spring Boot 2.6.15 does not load the Holdfast starter");
+    }
+
+    @Test
     void artifactsHaveSourcesJavadocAndSelfContainedPoms() throws IOException {
         try (Stream<Path> files = Files.walk(Consumer.root().resolve("repository"))) {
             List<Path> poms = files.filter(file -> file.toString().endsWith(".pom"))
@@ -163,6 +192,8 @@ class ConsumerIT {
     /** The sample has no {@code holdfast.uri}, so the starter reuses the application's Redis or DataSource settings. */
     @ParameterizedTest
     @CsvSource({
+        "boot-3.2, postgresql",
+        "boot-3.2, redis-single",
         "boot-3.5, postgresql",
         "boot-4, postgresql",
         "gradle-boot-3.5, redis-single",

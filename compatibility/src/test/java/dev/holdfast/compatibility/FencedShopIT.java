@@ -19,7 +19,7 @@ class FencedShopIT {
     private static final int STOCK = 100;
 
     @ParameterizedTest
-    @ValueSource(strings = {"boot-3.5", "boot-4"})
+    @ValueSource(strings = {"boot-3.2", "boot-4"})
     void onlyUnfencedSalesAreLost(String platform) throws Exception {
         assertThat(Consumer.root()).isDirectory();
         try (Servers postgres = Servers.start("postgresql");

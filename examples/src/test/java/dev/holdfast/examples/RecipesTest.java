@@ -1,8 +1,10 @@
 package dev.holdfast.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
@@ -81,7 +83,7 @@ class RecipesTest {
                 return overtaken.getAndSet(next.isHeld());
             }
         };
-        run(job, hang, first);
+        assertThatThrownBy(() -> run(job, hang, first)).hasRootCauseInstanceOf(LeaseLostException.class);
         assertThat(overtaken).isTrue();
     }
 
