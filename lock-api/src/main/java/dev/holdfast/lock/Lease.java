@@ -97,6 +97,7 @@ public final class Lease implements AutoCloseable {
      * <p>So that a loop on this method ends, it also returns false once the client begins to {@linkplain
      * LockClient#close() close}, if a blocking acquire returned the lease and it has no loss listener and no {@link
      * LockRequest#awaitOnClose}. That lease is still renewed, as {@link #state()} and {@link #ensureHeld()} show.
+     * Release a lease whatever this method returns.
      */
     public boolean isHeld() {
         return state() == LeaseState.HELD && !(handle instanceof LeaseHandle granted && granted.isAskedToStop());

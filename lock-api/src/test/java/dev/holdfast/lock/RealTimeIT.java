@@ -11,6 +11,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -272,6 +273,16 @@ class RealTimeIT {
             assertThat(other.tryAcquire(LockRequest.of("grouped"))).isEmpty();
             assertThat(other.tryAcquire(LockRequest.of("fixed"))).isEmpty();
         }
+    }
+
+    @Test
+    void closingDoesNotWaitForAnUnreachableFixedLease() throws Exception {
+        LockClient client = LockProviders.open("memory://debounce?close-timeout=5m");
+        WeakReference<Lease> dropped = new WeakReference<>(client.acquire(X.fixedLease(Duration.ofHours(1))));
+        while (!dropped.refersTo(null)) {
+            System.gc();
+        }
+        assertThat(CompletableFuture.runAsync(client::close)).succeedsWithin(Duration.ofSeconds(20));
     }
 
     @Test

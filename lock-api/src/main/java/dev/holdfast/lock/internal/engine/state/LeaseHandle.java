@@ -45,7 +45,6 @@ public final class LeaseHandle implements LeaseSource {
     private volatile boolean outlivesThread;
 
     /** A phantom reference is enqueued only if it is reachable itself, and this field keeps it so. */
-    @SuppressWarnings("UnusedVariable")
     private volatile @Nullable Reference<?> leakReference;
 
     private volatile Runnable onDetach = () -> {};
@@ -274,7 +273,10 @@ public final class LeaseHandle implements LeaseSource {
     }
 
     boolean wasAcquiredByAnotherLiveThread() {
-        return acquirer != null
+        Reference<?> lease = leakReference;
+        // Nobody can release a lease that was garbage-collected, so closing need not wait for it.
+        return (lease == null || !lease.refersTo(null))
+                && acquirer != null
                 && acquirer != Thread.currentThread()
                 && acquirer.isAlive()
                 && !JvmShutdown.isExiting(acquirer);
