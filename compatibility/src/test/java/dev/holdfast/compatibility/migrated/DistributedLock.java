@@ -19,6 +19,12 @@ public @interface DistributedLock {
     @AliasFor(annotation = dev.holdfast.spring.DistributedLock.class, attribute = "waitUpTo")
     String waitTime() default "5s";
 
+    @AliasFor(annotation = dev.holdfast.spring.DistributedLock.class, attribute = "maxHold")
+    String leaseTime() default "";
+
     @AliasFor(annotation = dev.holdfast.spring.DistributedLock.class, attribute = "fenced")
     boolean fenced() default false;
+
+    @AliasFor(annotation = Transactional.class)
+    Class<? extends Throwable>[] rollbackFor() default Exception.class;
 }

@@ -39,6 +39,6 @@ public class LockHelper {
 
     /** Replaces {@code tryLock(0, window, unit)} without an unlock. Returns true once per window. */
     public boolean debounce(String key, Duration window) throws InterruptedException {
-        return locks.tryRun(LockRequest.of(key).holdAtLeast(window), lease -> {});
+        return locks.tryRun(LockRequest.of(key).lease(window).holdAtLeast(window), lease -> {});
     }
 }

@@ -4,6 +4,7 @@ import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.spring.CurrentLock;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -29,10 +30,20 @@ public final class MigratedMain {
     private static final String KEY = "LOCK:account:7";
 
     static class Payments {
+        @DistributedLock(key = KEY, leaseTime = "1m")
+        public void decline(Runnable work) throws IOException {
+            work.run();
+            throw new IOException("declined");
+        }
+
         @DistributedLock(key = "'LOCK:account:' + #p0", waitTime = "1m")
         public void pay(int account, Runnable work) {
             work.run();
         }
+    }
+
+    private interface Payment {
+        void run() throws IOException;
     }
 
     @Lazy
@@ -89,12 +100,7 @@ public final class MigratedMain {
                 .toList()
                 .forEach(CompletableFuture::join);
         check(balance() == 40, "concurrent payments keep every update");
-        checkRollback(
-                IllegalArgumentException.class,
-                () -> payments.pay(7, () -> {
-                    debit();
-                    throw new IllegalArgumentException("declined");
-                }));
+        checkRollback(IOException.class, () -> payments.decline(this::debit));
         transaction.executeWithoutResult(caller -> {
             payments.pay(7, this::debit);
             caller.setRollbackOnly();
@@ -139,14 +145,14 @@ public final class MigratedMain {
         check(balance() == 37, "a fenced payment commits");
     }
 
-    private void checkRollback(Class<? extends RuntimeException> expected, Runnable payment) {
+    private void checkRollback(Class<? extends Exception> expected, Payment payment) {
         int before = balance();
         try {
             payment.run();
             check(false, "the payment fails");
-        } catch (RuntimeException e) {
+        } catch (Exception e) {
             if (!expected.isInstance(e)) {
-                throw e;
+                throw new AssertionError(e);
             }
         }
         check(balance() == before, "a failed payment returns the money");
