@@ -105,6 +105,8 @@ final class MongoConnector {
         } catch (IllegalArgumentException e) {
             throw new LockConfigurationException(
                     "The MongoDB driver rejects the URI", List.of(String.valueOf(e.getMessage())));
+        } catch (NoSuchMethodError e) {
+            throw MongoErrors.driverTooOld();
         } catch (MongoException e) {
             throw new BackendException(
                     BackendException.Kind.UNAVAILABLE, "Looking up the MongoDB servers failed: " + e.getMessage(), e);

@@ -45,8 +45,7 @@ final class MongoErrors {
             return timedOut(true, cluster);
         }
         if (failure instanceof NoSuchMethodError) {
-            // With this cause, the engine would replace the message by a general one.
-            return refused("The MongoDB driver is too old; use mongodb-driver-sync 5.2 or newer", null);
+            return driverTooOld();
         }
         if (failure instanceof MongoIncompatibleDriverException) {
             return refused("The driver does not support this MongoDB server: " + failure.getMessage(), failure);
@@ -89,6 +88,11 @@ final class MongoErrors {
                 "The request to MongoDB timed out" + (sent ? "" : " behind earlier ones") + ": " + cause + " ("
                         + servers + ")",
                 null);
+    }
+
+    /** Has no cause, because the engine would replace the message of a linkage error by a general one. */
+    static BackendException driverTooOld() {
+        return refused("The MongoDB driver is too old; use mongodb-driver-sync 5.2 or newer", null);
     }
 
     /** Returns a refusal if the client has rejected a server's certificate and has reached no other server. */

@@ -82,6 +82,8 @@ final class DriverSource implements ConnectionSource {
         properties.setProperty("ApplicationName", "holdfast");
         properties.setProperty("connectTimeout", timeout);
         properties.setProperty("socketTimeout", timeout);
+        // In its default mode, version 42.6 of the driver ignores a request for the simple protocol.
+        properties.setProperty("preferQueryMode", "extendedForPrepared");
         properties.setProperty("cancelSignalTimeout", timeout);
         properties.setProperty("targetServerType", hosts.size() > 1 ? "primary" : "any");
         properties.setProperty("channelBinding", in.get(PostgresSettings.CHANNEL_BINDING));

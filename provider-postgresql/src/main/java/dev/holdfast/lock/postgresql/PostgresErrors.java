@@ -119,6 +119,9 @@ final class PostgresErrors {
         if (state.equals(READ_ONLY)) {
             return BackendException.transientRefusal(message + "; connect to a writable primary", failure);
         }
+        if (message.contains("multiple commands into a prepared statement")) {
+            return refused(message + "; upgrade the JDBC driver, or open the lock client from a URI", failure);
+        }
         // This includes all errors of PgBouncer, which has one SQLSTATE for a wrong password and a server that is down.
         if (sent ? isConnectionFailure(failure) || isUnreplicated(failure) : isConnectionFailure(state)) {
             return new BackendException(sent ? Kind.UNCLEAR : Kind.UNAVAILABLE, message, failure);
