@@ -92,8 +92,8 @@ final class Mutants {
                 Mutant.of(
                         "lets any owner reenter",
                         "internal/engine/state/HeldLock.java",
-                        "owner.equals(attempt.caller().owner()) &&",
-                        "",
+                        "handle.isOwnedBy(owner)",
+                        "true",
                         "another thread of the same client holds it",
                         "O4_anotherOwnerDoesNotNest",
                         "O3_withoutAskingNothingNests"),
