@@ -130,4 +130,32 @@ class BackgroundFailuresTest extends VirtualTimeTestBase {
             assertThat(client.tryAcquire(X)).isPresent();
         });
     }
+
+    /** L9: the server may have counted the lease from later than the client did. */
+    @Test
+    void anExpiredLeaseIsReleasedEvenIfThatTaskStartsLate() throws Exception {
+        AtomicInteger releases = new AtomicInteger();
+        provider.hold = granted -> new ScriptedProvider.ScriptedHold(granted) {
+            @Override
+            public ReleaseOutcome release(long deadline) throws BackendException, InterruptedException {
+                releases.incrementAndGet();
+                return super.release(deadline);
+            }
+        };
+        RecordedTimers late = new RecordedTimers(time) {
+            @Override
+            public void execute(Runnable task) {
+                time.schedule(() -> time.execute(task), time.nanoTime() + ms(40).toNanos());
+            }
+        };
+        timed(() -> {
+            try (LockClient client =
+                    LockClient.open(provider, LockOptions.builder("memory").build(), late)) {
+                Lease lease = client.acquire(X.fixedLease(s(1)));
+                time.sleep(s(2));
+                assertThat(lease.state()).isEqualTo(LeaseState.LOST);
+                assertThat(releases).hasValue(1);
+            }
+        });
+    }
 }

@@ -179,12 +179,10 @@ public final class CleanupRetrier {
             time.await(lock.whenListenersReturned(), task.startedAt + LISTENER_HEAD_START);
         }
         CompletableFuture<Void> renewal = lock == null ? null : lock.renewalInFlight();
-        if (renewal != null) {
-            // On some backends the renewal could recreate the lock after its release.
-            time.await(renewal, config.operationDeadline());
-        }
+        // On some backends the renewal could recreate the lock after its release.
+        boolean renewalEnded = renewal == null || time.await(renewal, config.operationDeadline());
         boolean confirmed = !closed && hold.release(config.operationDeadline()) != ReleaseOutcome.UNKNOWN;
-        return confirmed && !attempt.mayStillTakeEffect(time.nanoTime());
+        return confirmed && renewalEnded && !attempt.mayStillTakeEffect(time.nanoTime());
     }
 
     private boolean tryAbandon(Task task) throws BackendException, InterruptedException {
@@ -207,7 +205,10 @@ public final class CleanupRetrier {
         final @Nullable Hold hold;
 
         final AtomicReference<@Nullable Place> placeToLeave;
-        /** Whether one try is made even after the expiry: there is a position to leave, or it had expired at the start. */
+        /**
+         * Whether one try is made even after the expiry: there is a hold to release (rule L9) or a position to leave, or the
+         * attempt had expired at the start.
+         */
         final boolean runsAfterExpiry;
 
         final long startedAt = time.nanoTime();
@@ -217,7 +218,7 @@ public final class CleanupRetrier {
             this.attempt = attempt;
             this.hold = hold;
             this.placeToLeave = new AtomicReference<>(place);
-            this.runsAfterExpiry = place != null || hasExpired(attempt);
+            this.runsAfterExpiry = hold != null || place != null || hasExpired(attempt);
         }
 
         void submit() {
