@@ -47,7 +47,8 @@ final class MongoConnector {
             w journal wtimeoutMS retryWrites retryReads readConcernLevel readPreference readPreferenceTags
             maxStalenessSeconds localThresholdMS timeoutMS connectTimeoutMS socketTimeoutMS serverSelectionTimeoutMS
             heartbeatFrequencyMS waitQueueTimeoutMS minPoolSize maxPoolSize maxConnecting maxIdleTimeMS maxLifeTimeMS
-            compressors zlibCompressionLevel uuidRepresentation""".split("\\s+", -1));
+            compressors zlibCompressionLevel uuidRepresentation waitQueueMultiple safe j fsync wtimeout slaveOk
+            serverMonitoringMode serverSelectionTryOnce maxAdaptiveRetries enableOverloadRetargeting""".split("\\s+", -1));
 
     static final List<Option<?>> OPTIONS = Stream.of(MongoSettings.OPTIONS, Tls.OPTIONS, List.of(SRV), PASSED)
             .<Option<?>>flatMap(List::stream)
@@ -122,7 +123,7 @@ final class MongoConnector {
                         .readTimeout(timeoutMillis, TimeUnit.MILLISECONDS))
                 .applyToClusterSettings(cluster -> cluster.serverSelectionTimeout(timeoutMillis, TimeUnit.MILLISECONDS))
                 .applyToServerSettings(server -> server.heartbeatFrequency(HEARTBEAT_SECONDS, TimeUnit.SECONDS))
-                // MongoRequests limits the connections. A limit in the pool would queue renewals behind acquires.
+                // PollingBackend limits the connections. A limit in the pool would queue renewals behind acquires.
                 // The driver's limit on concurrent logins stays, because many at once can all time out for lack of CPU.
                 .applyToConnectionPoolSettings(
                         pool -> pool.maxSize(0).maxConnectionIdleTime(MAX_IDLE_SECONDS, TimeUnit.SECONDS))

@@ -3,6 +3,7 @@ package dev.holdfast.lock.mongodb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.mongodb.ConnectionString;
 import com.mongodb.MongoClientSettings;
 import com.mongodb.MongoCredential;
 import com.mongodb.ServerAddress;
@@ -12,6 +13,7 @@ import dev.holdfast.lock.LockProviders;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class MongoOptionsTest {
     private static LockOptions normalized(String uri) {
@@ -67,6 +69,8 @@ class MongoOptionsTest {
             mongodb://u:hunter2@localhost/?ssl=true&tls=false                | ssl and tls differ
             mongodb://u:hunter2@localhost/?directConnection=yes              | true or false
             mongodb://u:p@localhost/?authMechanismProperties=A:b,hunter2     | NAME:VALUE
+            mongodb://u:hunter2@localhost/?w=1;namespace=shop                | follows a semicolon
+            mongodb://u:hunter2@localhost/?require=fencing&require=fifo      | given twice
             mongodb+srv://u:hunter2@localhost:1                              | can not contain a port
             """)
     void aBadUriIsRefusedWithoutItsSecrets(String uri, String problem) {
@@ -82,5 +86,20 @@ class MongoOptionsTest {
         assertThat(LockOptions.parse("mongodb://h/?authMechanismProperties=AWS_SESSION_TOKEN:hunter2")
                         .toString())
                 .doesNotContain("hunter2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "readPreference=nearest&readPreferenceTags=dc:a&readPreferenceTags=&replicaSet=rs",
+                "replicaset=old&replicaSet=rs",
+                "waitQueueMultiple=5&safe=true&replicaSet=rs",
+                "w=majority;replicaSet=rs;"
+            })
+    void optionsAreReadAsTheDriverReadsThem(String options) {
+        String uri = "mongodb://h/?" + options;
+        assertThat(settings(uri).getClusterSettings().getRequiredReplicaSetName())
+                .isEqualTo(new ConnectionString(uri).getRequiredReplicaSetName())
+                .isEqualTo("rs");
     }
 }

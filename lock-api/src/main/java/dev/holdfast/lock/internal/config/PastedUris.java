@@ -1,5 +1,6 @@
 package dev.holdfast.lock.internal.config;
 
+import dev.holdfast.lock.LockOptions;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -64,6 +65,25 @@ final class PastedUris {
         }
         // Another provider may give a trailing slash a meaning.
         return backend.isPresent() && path.endsWith("/") ? path.substring(0, path.length() - 1) : path;
+    }
+
+    /** Rewrites the spellings of MongoDB's drivers: a semicolon separates options, and the last of two values counts. */
+    static String cleanMongoOptions(String query, List<String> problems) {
+        if (Spelling.lowerCase(query).contains(";namespace=")) {
+            problems.add(
+                    "namespace follows a semicolon, where earlier releases ignore it and so take other locks; remove"
+                            + " the option, or write &namespace= on all clients at once");
+        }
+        List<String> pairs = new ArrayList<>();
+        for (String pair : query.split("&|;(?=[A-Za-z-]+=|$)", -1)) {
+            String name = pair.split("=", -1)[0];
+            // A repeated requirement or namespace stays an error.
+            if (LockOptions.COMMON.stream().noneMatch(common -> Spelling.same(common.name(), name))) {
+                pairs.removeIf(earlier -> earlier.regionMatches(true, 0, name + "=", 0, name.length() + 1));
+            }
+            pairs.add(pair);
+        }
+        return String.join("&", pairs);
     }
 
     /** Does not quote the path, which may contain misplaced options and so a password. */

@@ -72,7 +72,9 @@ public final class Uris {
         }
         int query = rest.indexOf('?');
         if (query >= 0) {
-            options(rest.substring(query + 1), into, problems);
+            boolean mongo = KnownBackend.forScheme(scheme).equals(Optional.of(KnownBackend.MONGODB));
+            String options = rest.substring(query + 1);
+            options(mongo ? PastedUris.cleanMongoOptions(options, problems) : options, into, problems);
             rest = rest.substring(0, query);
         }
         int slash = rest.indexOf('/');
