@@ -76,4 +76,26 @@ class LeaseRenewerTest extends VirtualTimeTestBase {
         });
         assertThat(limits).hasSizeGreaterThan(4).containsOnly(s(2));
     }
+
+    @Test
+    void batchesGetMoreTimeOnlyWhileTheServerIsSlow() throws Exception {
+        List<Long> limits = new CopyOnWriteArrayList<>();
+        provider.renewing = (renewals, deadline) -> {
+            Duration limit = Duration.ofNanos(deadline - time.nanoTime());
+            limits.add(limit.toSeconds());
+            Duration latency = s(limits.size() <= 3 ? 3 : 0);
+            if (latency.compareTo(limit) > 0) {
+                time.sleep(limit);
+                throw new BackendException(BackendException.Kind.UNCLEAR, "timed out", null);
+            }
+            time.sleep(latency);
+            return List.of(renewals.get(0).hold().renew(s(30), deadline));
+        };
+        timed(() -> {
+            try (LockClient client = open()) {
+                client.run(X, lease -> time.sleep(s(60)));
+            }
+        });
+        assertThat(limits).startsWith(2L, 8L, 8L, 8L, 2L);
+    }
 }

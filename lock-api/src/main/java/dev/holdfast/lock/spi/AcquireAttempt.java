@@ -61,6 +61,12 @@ public interface AcquireAttempt {
     void onCancel(Runnable action);
 
     /**
+     * Reports that {@link LockBackend#acquire} has repeated a request whose outcome is unknown. Whatever that method
+     * returns, the client then undoes the first request in case it arrives late (rule X3).
+     */
+    default void resent() {}
+
+    /**
      * Reports that the lock of this acquisition was lost, for example because its session expired or its connection
      * closed. This method is thread-safe and idempotent, does not block, and has no effect after the release.
      */

@@ -52,6 +52,16 @@ public interface LockBackend {
     }
 
     /**
+     * Returns the time from a confirmation to the next renewal. A lease survives an outage of the remaining time, so a
+     * backend with long failovers can choose less than the default, which is also the maximum.
+     *
+     * @param lease the result of {@link #effectiveLease}
+     */
+    default Duration renewalInterval(Duration lease) {
+        return Duration.ofNanos(certain(lease).toNanos() / 3);
+    }
+
+    /**
      * Tries once to acquire a lock, without waiting for other holders. The result is a grant, busy, or a queue entry if
      * the backend has a queue and {@link AcquireAttempt#mayQueue()} is true.
      *

@@ -15,6 +15,7 @@ import dev.holdfast.lock.internal.engine.upkeep.CleanupRetrier;
 import dev.holdfast.lock.internal.engine.upkeep.GuaranteeMonitor;
 import dev.holdfast.lock.internal.engine.upkeep.LeakDetector;
 import dev.holdfast.lock.internal.engine.upkeep.LeaseRenewer;
+import dev.holdfast.lock.internal.engine.upkeep.PollingGaps;
 import dev.holdfast.lock.internal.engine.upkeep.Releaser;
 import dev.holdfast.lock.internal.engine.upkeep.TokenValidator;
 import dev.holdfast.lock.spi.LockBackend;
@@ -40,7 +41,8 @@ record OpenBackend(
         TokenValidator tokens = new TokenValidator(backend);
         CleanupRetrier cleanup = new CleanupRetrier(config, backend, holdModel, loop);
         LeaseRenewer renewer = new LeaseRenewer(config, backend, loop);
-        Releaser releaser = new Releaser(config, backend, holdModel, client, tokens, renewer, cleanup);
+        PollingGaps gaps = new PollingGaps(backend, atOpen.effective());
+        Releaser releaser = new Releaser(config, backend, holdModel, client, tokens, renewer, cleanup, gaps);
         GrantAcceptor grants = new GrantAcceptor(config, table, guarantees, tokens, renewer, releaser, cleanup, leaks);
         AttemptCanceller canceller = new AttemptCanceller(config, table, cleanup);
         client.limiter().holdBackWhile(renewer::isRenewalPending);
@@ -52,7 +54,7 @@ record OpenBackend(
                 backend,
                 guarantees,
                 new AcquireOperation.Context(
-                        config, backend, client, new OwnerIds(), tokens, grants, canceller, cleanup, releaser),
+                        config, backend, client, new OwnerIds(), tokens, grants, canceller, cleanup, releaser, gaps),
                 new Shutdown(config, backend, client, releaser, cleanup));
     }
 }

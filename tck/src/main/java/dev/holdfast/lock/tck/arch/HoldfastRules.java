@@ -26,6 +26,7 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import com.tngtech.archunit.library.GeneralCodingRules;
+import dev.holdfast.lock.spi.support.PollingBackend;
 import dev.holdfast.lock.tck.Rule;
 import java.security.CodeSource;
 import java.util.ArrayList;
@@ -172,7 +173,7 @@ public final class HoldfastRules {
                 .because("internal classes may change at any time");
     }
 
-    /** Forbids public classes that are open to extension, except in the packages that lock-api does not export. */
+    /** Forbids public classes that are open to extension, except lock-api's base class and its internal packages. */
     public static ArchRule publicTypesAreClosed() {
         return classes()
                 .that()
@@ -186,6 +187,7 @@ public final class HoldfastRules {
                                 || c.isRecord()
                                 || c.getModifiers().contains(JavaModifier.FINAL)
                                 || c.isAssignableTo(Throwable.class)
+                                || c.isEquivalentTo(PollingBackend.class)
                                 || c.reflect().isSealed()))
                 .because("extensibility is a compatibility commitment and must be deliberate");
     }

@@ -24,6 +24,7 @@ import dev.holdfast.lock.internal.engine.state.Waiter;
 import dev.holdfast.lock.internal.engine.task.Repairable;
 import dev.holdfast.lock.internal.engine.task.Waits;
 import dev.holdfast.lock.internal.engine.upkeep.CleanupRetrier;
+import dev.holdfast.lock.internal.engine.upkeep.PollingGaps;
 import dev.holdfast.lock.internal.engine.upkeep.Releaser;
 import dev.holdfast.lock.internal.engine.upkeep.TokenValidator;
 import dev.holdfast.lock.spi.AcquireResult;
@@ -73,7 +74,8 @@ public final class AcquireOperation extends Repairable implements Operation {
             GrantAcceptor grants,
             AttemptCanceller canceller,
             CleanupRetrier cleanup,
-            Releaser releaser) {
+            Releaser releaser,
+            PollingGaps gaps) {
         /** Returns the lease that the backend grants, or throws {@link IllegalArgumentException} if it cannot. */
         public Duration effectiveLease(RequestSpec request) {
             return backend.effectiveLease(releaser.leaseToRequest(request), request.renewed());
@@ -304,6 +306,9 @@ public final class AcquireOperation extends Repairable implements Operation {
             tokenFloor = context.tokens().highestSeen(attempt.name());
         }
         signalsSeen = entry().subscription().signalCount();
+        if (place == null && pausesForPollingWaiters()) {
+            return State.REQUEST;
+        }
         result = null;
         try {
             result = place != null ? place.await(deadline) : sendAcquire();
@@ -333,6 +338,19 @@ public final class AcquireOperation extends Repairable implements Operation {
             throw e;
         }
         return result instanceof AcquireResult.Granted ? State.ACCEPT_GRANT : State.EVALUATE;
+    }
+
+    /** Pauses after this client's time slice, unless the call needs its time for the request. */
+    private boolean pausesForPollingWaiters() {
+        long now = time.nanoTime();
+        long gap = context.gaps().remainingGap(attempt, now);
+        if (gap == 0 || retries.isShortWait() || gap > (deadline - now) / 2) {
+            return false;
+        }
+        // A caller whose wait ends behind this one must report a busy lock, not silent servers.
+        table.recordResponse(entry(), attempt, retries.failure());
+        pauseUnlessSignalled(now + gap);
+        return true;
     }
 
     private AcquireResult sendAcquire() throws BackendException, InterruptedException {
@@ -417,6 +435,7 @@ public final class AcquireOperation extends Repairable implements Operation {
         long delay;
         if (result instanceof AcquireResult.Busy busy) {
             delay = Math.min(Durations.nanos(busy.retryAfter()), RetryPolicy.MAX_SIGNAL_WAIT);
+            context.gaps().recordRetryDelay(delay);
             if (context.backend() instanceof ReleaseSignals signals
                     && !table.isClosed()
                     && subscription.beginSubscribing()) {
@@ -431,11 +450,16 @@ public final class AcquireOperation extends Repairable implements Operation {
         } else {
             delay = retries.backoff();
         }
-        CompletableFuture<Void> signal = subscription.nextSignal(signalsSeen);
+        pauseUnlessSignalled(retries.pauseDeadline(delay, now));
+        return State.REQUEST;
+    }
+
+    private void pauseUnlessSignalled(long until) {
+        CompletableFuture<Void> signal = entry().subscription().nextSignal(signalsSeen);
         // Closing signals each entry once, possibly before signalsSeen was read.
-        return signal != null && !table.isClosed()
-                ? pauseUntil(signal, retries.pauseDeadline(delay, now), State.REQUEST)
-                : State.REQUEST;
+        if (signal != null && !table.isClosed()) {
+            pause = new Pause(signal, until);
+        }
     }
 
     private State endWithoutTurn(Waiter queued) {

@@ -59,7 +59,7 @@ public final class HeldLock extends Repairable {
     private final LockAttempt attempt;
     private final Hold hold;
     private final LeaseValidity validity;
-    private final long minimumHoldUntil;
+    private final long grantedAt;
 
     private final AtomicReference<Delivery> delivery = new AtomicReference<>(Delivery.PENDING);
 
@@ -77,6 +77,7 @@ public final class HeldLock extends Repairable {
     private @Nullable Thread renewingThread;
 
     private volatile @Nullable Throwable renewalFailure;
+    private volatile boolean renewsSlowly;
     private volatile boolean deferred;
     private volatile boolean closing;
     private volatile boolean rejectedByResource;
@@ -98,7 +99,7 @@ public final class HeldLock extends Repairable {
         this.attempt = attempt;
         this.hold = hold;
         this.validity = validity;
-        this.minimumHoldUntil = time.nanoTime() + attempt.caller().request().minimumHoldNanos();
+        this.grantedAt = time.nanoTime();
     }
 
     /** Returns the time for which the latest renewal or check was scheduled. */
@@ -375,8 +376,12 @@ public final class HeldLock extends Repairable {
         return releaser.releaseAsync(this);
     }
 
+    public long grantedAt() {
+        return grantedAt;
+    }
+
     public long minimumHoldUntil() {
-        return minimumHoldUntil;
+        return grantedAt + attempt.caller().request().minimumHoldNanos();
     }
 
     /** Records that the caller receives the lease. Returns false if {@link #claimMinimumHold} came first. */
@@ -390,7 +395,7 @@ public final class HeldLock extends Repairable {
      */
     public boolean claimMinimumHold() {
         return attempt.caller().request().minimumHoldNanos() > 0
-                && !Deadlines.hasPassed(time, minimumHoldUntil)
+                && !Deadlines.hasPassed(time, minimumHoldUntil())
                 && settleDelivery(Delivery.WITHHELD);
     }
 
@@ -455,6 +460,15 @@ public final class HeldLock extends Repairable {
             renewalFailure = null;
             validity.extend(confirmedAt);
         }
+    }
+
+    /** Returns whether a renewal has used up the operation timeout, and none has been confirmed sooner since. */
+    public boolean renewsSlowly() {
+        return renewsSlowly;
+    }
+
+    public void setRenewsSlowly(boolean slowly) {
+        renewsSlowly = slowly;
     }
 
     /** Remembers why the latest renewal failed, for the report of an expiry. */

@@ -61,7 +61,10 @@ public final class LeaseValidity {
 
     /** Returns the time from a confirmation to the next renewal or check, in nanoseconds. */
     public long renewalPeriod() {
-        return backend.certain(lease).toNanos() / 3;
+        long third = backend.certain(lease).toNanos() / 3;
+        return request.renewed()
+                ? Math.min(third, backend.renewalInterval(lease).toNanos())
+                : third;
     }
 
     /** Describes the expiry of a lease that is no longer valid at {@code now}. */

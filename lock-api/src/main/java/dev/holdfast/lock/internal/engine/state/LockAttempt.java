@@ -96,6 +96,11 @@ public final class LockAttempt implements AcquireAttempt {
     }
 
     @Override
+    public void resent() {
+        outcomeUnknown = true;
+    }
+
+    @Override
     public void lost(LeaseLoss.Cause cause, String detail) {
         LeaseLoss loss = new LeaseLoss(cause, detail);
         HeldLock held;

@@ -23,14 +23,20 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * Renews held locks and detects their expiry.
  *
- * <p>Each lock is renewed, or only checked if its lease is fixed, after a third of the time that the backend
+ * <p>Each lock is renewed, or only checked if its lease is fixed, within a third of the time that the backend
  * guarantees. Only a confirmed renewal extends a lease, and a lease expires on time even while a renewal hangs.
+ *
+ * <p>A renewal first gets the operation timeout, so that a silent connection is replaced soon. If that time was too short,
+ * the server may only be slow, and the next renewals get more. They have their own threads and batches (rule N6).
  */
 public final class LeaseRenewer implements MaintenanceLoop.Job {
     /** The number of renewals in one request, for a backend that implements {@link RenewTogether}. */
     private static final int BATCH_SIZE = 256;
 
     private static final int THREADS = 8;
+    /** A slow renewal gets up to this many operation timeouts, and this many times as many run at once. */
+    private static final int SLOW_FACTOR = 4;
+
     private static final long MIN_RETRY_DELAY = Duration.ofMillis(20).toNanos();
     private static final long MAX_RETRY_DELAY = Duration.ofSeconds(1).toNanos();
 
@@ -39,6 +45,7 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
     private final long operationTimeout;
     private final RenewalSchedule schedule;
     private final BoundedExecutor renewals;
+    private final BoundedExecutor slowRenewals;
     /** Checks of fixed leases have their own threads, because there may be many and they must not delay renewals. */
     private final BoundedExecutor checks;
 
@@ -56,6 +63,7 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
         this.operationTimeout = config.operationTimeout();
         this.schedule = new RenewalSchedule(loop);
         this.renewals = new BoundedExecutor(time, THREADS);
+        this.slowRenewals = new BoundedExecutor(time, SLOW_FACTOR * THREADS);
         this.checks = new BoundedExecutor(time, THREADS);
     }
 
@@ -106,6 +114,7 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
     private void startRenewals(long now) {
         List<HeldLock> urgent = new ArrayList<>();
         List<HeldLock> regular = new ArrayList<>();
+        List<HeldLock> slow = new ArrayList<>();
         for (HeldLock lock : due) {
             LeaseValidity validity = lock.validity();
             boolean dueForExpiry =
@@ -113,40 +122,47 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
             if (dueForExpiry || lock.renewalInFlight() != null) {
                 continue;
             }
+            long timeout = requestDeadline(lock, now) - now;
             if (!validity.needsRenewal()) {
                 checks.execute(() -> renew(lock));
             } else if (!(backend instanceof RenewTogether)) {
-                renewals.execute(() -> renew(lock));
+                (lock.renewsSlowly() ? slowRenewals : renewals).execute(() -> renew(lock));
+            } else if (timeout > operationTimeout) {
+                slow.add(lock);
             } else {
-                (requestDeadline(lock, now) - now < operationTimeout ? urgent : regular).add(lock);
+                (timeout < operationTimeout ? urgent : regular).add(lock);
             }
         }
         // Urgent renewals go first and separately, so that their short deadlines do not apply to the others.
-        submitBatches(urgent);
-        submitBatches(regular);
+        submitBatches(urgent, renewals);
+        submitBatches(regular, renewals);
+        submitBatches(slow, slowRenewals);
     }
 
-    private void submitBatches(List<HeldLock> locks) {
+    private void submitBatches(List<HeldLock> locks, BoundedExecutor executor) {
         if (backend instanceof RenewTogether batching) {
             for (int from = 0; from < locks.size(); from += BATCH_SIZE) {
                 HeldLock[] batch = locks.subList(from, Math.min(from + BATCH_SIZE, locks.size()))
                         .toArray(HeldLock[]::new);
-                renewals.execute(() -> renewBatch(batching, batch));
+                executor.execute(() -> renewBatch(batching, batch));
             }
         }
     }
 
-    /** Allows three quarters of the remaining validity, which leaves time for a retry after a lost response. */
+    /** Allows at most three quarters of the remaining validity, which leaves time for a retry after a lost response. */
     private long requestDeadline(HeldLock lock, long now) {
         long left = lock.validity().validUntil() - now;
-        return now + Math.min(operationTimeout, Math.max(left - left / 4, Math.min(left, MIN_RETRY_DELAY)));
+        long usual = Math.min(operationTimeout, Math.max(left - left / 4, Math.min(left, MIN_RETRY_DELAY)));
+        return now
+                + (lock.renewsSlowly() ? Math.max(usual, Math.min(SLOW_FACTOR * operationTimeout, left / 2)) : usual);
     }
 
     private void renew(HeldLock lock) {
         inFlight.incrementAndGet();
         try {
             if (lock.beginRenewal()) {
-                onResult(lock, send(lock));
+                long sentAt = time.nanoTime();
+                onResult(lock, send(lock), sentAt);
             }
         } catch (Throwable e) {
             retryAfterFailure(lock);
@@ -162,9 +178,10 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
             List<HeldLock> batch =
                     Arrays.stream(locks).filter(HeldLock::beginRenewal).toList();
             if (!batch.isEmpty()) {
+                long sentAt = time.nanoTime();
                 List<HoldState> states = send(batching, batch);
                 for (int i = 0; i < batch.size(); i++) {
-                    onResult(batch.get(i), states.get(i));
+                    onResult(batch.get(i), states.get(i), sentAt);
                 }
             }
         } catch (Throwable e) {
@@ -199,7 +216,7 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
 
     private List<HoldState> send(RenewTogether batching, List<HeldLock> batch) {
         long now = time.nanoTime();
-        long deadline = now + operationTimeout;
+        long deadline = now + SLOW_FACTOR * operationTimeout;
         List<RenewTogether.Renewal> requests = new ArrayList<>(batch.size());
         for (HeldLock lock : batch) {
             deadline = Deadlines.earlier(deadline, requestDeadline(lock, now));
@@ -219,8 +236,13 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
         }
     }
 
-    private void onResult(HeldLock lock, HoldState state) {
+    private void onResult(HeldLock lock, HoldState state, long sentAt) {
         long now = time.nanoTime();
+        // A backend may report its timeout slightly before the deadline.
+        boolean slow = now - sentAt >= operationTimeout - operationTimeout / 10;
+        if (lock.validity().needsRenewal() && (slow || state instanceof HoldState.Held)) {
+            lock.setRenewsSlowly(slow);
+        }
         lock.endRenewal();
         if (state instanceof HoldState.Held held) {
             lock.confirmRenewal(held.confirmedAt(), now);

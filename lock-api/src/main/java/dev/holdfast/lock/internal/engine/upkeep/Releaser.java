@@ -37,6 +37,7 @@ public final class Releaser implements HoldFinisher {
     private final LeaseRenewer renewer;
     private final CleanupRetrier cleanup;
     private final DeferredReleases deferred;
+    private final PollingGaps gaps;
     private final AsyncPools pools;
 
     private final AtomicBoolean loggedRefusal = new AtomicBoolean();
@@ -51,7 +52,8 @@ public final class Releaser implements HoldFinisher {
             ClientState client,
             TokenValidator tokens,
             LeaseRenewer renewer,
-            CleanupRetrier cleanup) {
+            CleanupRetrier cleanup,
+            PollingGaps gaps) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
@@ -62,6 +64,7 @@ public final class Releaser implements HoldFinisher {
         this.tokens = tokens;
         this.renewer = renewer;
         this.cleanup = cleanup;
+        this.gaps = gaps;
         this.deferred = new DeferredReleases(config, holdModel, loop, lock -> free(lock, true));
     }
 
@@ -237,6 +240,7 @@ public final class Releaser implements HoldFinisher {
         } finally {
             try {
                 afterRequest(lock, outcome);
+                gaps.recordRelease(lock, time.nanoTime());
                 table.leave(lock);
             } catch (Throwable e) {
                 loop.repair(lock);
@@ -269,8 +273,8 @@ public final class Releaser implements HoldFinisher {
     }
 
     private void afterRequest(HeldLock lock, ReleaseOutcome outcome) {
-        if (outcome == ReleaseOutcome.UNKNOWN
-                || (outcome != ReleaseOutcome.DEFERRED && lock.attempt().mayStillTakeEffect(time.nanoTime()))) {
+        boolean mayReturn = lock.renewalInFlight() != null || lock.attempt().mayStillTakeEffect(time.nanoTime());
+        if (outcome == ReleaseOutcome.UNKNOWN || (outcome != ReleaseOutcome.DEFERRED && mayReturn)) {
             cleanup.release(lock.attempt(), lock.hold());
         }
         if (outcome == ReleaseOutcome.NOT_HELD && lock.markLostBeforeRelease()) {

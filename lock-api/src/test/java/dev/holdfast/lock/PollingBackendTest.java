@@ -1,0 +1,181 @@
+package dev.holdfast.lock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.PollingBackend;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The base class and the engine's rules for polled backends, on a store that never expires a lock. */
+@Timeout(60)
+class PollingBackendTest extends VirtualTimeTestBase {
+    private final Map<String, String> owners = new ConcurrentHashMap<>();
+    private final AtomicInteger responsesToLose = new AtomicInteger();
+    private final AtomicInteger takes = new AtomicInteger();
+    private volatile Duration latency = Duration.ZERO;
+
+    private LockClient openPolled(Duration interval) {
+        LockProvider polled = new ScriptedProvider(link) {
+            @Override
+            public LockBackend open(LockOptions options, TimeSource unused) {
+                return new Store(interval);
+            }
+        };
+        return LockClient.open(polled, LockOptions.builder("memory").build(), time);
+    }
+
+    private final class Store extends PollingBackend {
+        private final Observed observed = new Observed(
+                provider.declared().toBuilder()
+                        .waiting(Waiting.POLLED)
+                        .fairness(Fairness.NONE)
+                        .fencing(Fencing.NONE)
+                        .tokenOrder()
+                        .build(),
+                List.of());
+
+        Store(Duration interval) {
+            super(time, interval, 2);
+        }
+
+        private boolean respond(boolean result) throws Exception {
+            time.sleep(latency);
+            if (responsesToLose.getAndUpdate(count -> Math.max(0, count - 1)) > 0) {
+                throw new IOException("closed by a proxy");
+            }
+            return result;
+        }
+
+        @Override
+        protected OptionalLong take(String name, String owner, Duration lease, Duration timeout) throws Exception {
+            takes.incrementAndGet();
+            return respond(owner.equals(owners.computeIfAbsent(name, free -> owner)))
+                    ? OptionalLong.of(0)
+                    : OptionalLong.empty();
+        }
+
+        @Override
+        protected boolean extend(Grant grant, Duration lease, Duration timeout) throws Exception {
+            return owns(grant, timeout);
+        }
+
+        @Override
+        protected boolean owns(Grant grant, Duration timeout) throws Exception {
+            return respond(grant.owner().equals(owners.get(grant.name())));
+        }
+
+        @Override
+        protected boolean free(String name, String owner, Duration timeout) throws Exception {
+            return respond(owners.remove(name, owner));
+        }
+
+        @Override
+        protected boolean shouldResend(Throwable failure) {
+            return failure instanceof IOException;
+        }
+
+        @Override
+        public Observed observed() {
+            return observed;
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1000, 100", "50, 100", "1000, 1500"})
+    void clientsThatLoopShareTheLock(int jobMillis, int pollMillis) throws Exception {
+        timed(() -> {
+            List<CompletableFuture<Integer>> loops = new ArrayList<>();
+            for (int i = 0; i < 2; i++) {
+                loops.add(start(() -> {
+                    int jobs = 0;
+                    try (LockClient client = openPolled(ms(pollMillis))) {
+                        for (; since(0).compareTo(s(60)) < 0; jobs++) {
+                            client.run(X, lease -> time.sleep(ms(jobMillis)));
+                        }
+                    }
+                    return jobs;
+                }));
+            }
+            for (CompletableFuture<Integer> loop : loops) {
+                assertThat(join(loop) * jobMillis).isGreaterThan(20_000);
+            }
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"999, 10000, 0", "1000, 10000, 100", "1000, 0, 0", "1000, 150, 0"})
+    void onlyAWaitingCallAfterATimeSlicePauses(int heldMillis, int waitMillis, int pauseMillis) throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                client.run(X, lease -> time.sleep(ms(heldMillis)));
+                join(client.acquireAsync(X.waitUpTo(ms(waitMillis)))).close();
+                assertThat(since(0)).isEqualTo(ms(heldMillis).plusMillis(pauseMillis));
+            }
+        });
+    }
+
+    @Test
+    void theFirstRequestOfAResentAcquireIsUndoneIfItArrivesLate() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                responsesToLose.set(1);
+                Lease lease = client.tryAcquire(X).orElseThrow();
+                assertThat(lease.findToken()).isEmpty();
+                assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
+                time.sleep(s(1));
+                owners.put("x", lease.id());
+                time.sleep(s(1));
+                assertThat(owners).isEmpty();
+            }
+        });
+    }
+
+    @Test
+    void aRequestIsResentOnlyOnceAndReportsNoFalseLoss() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                Lease lease = client.acquire(X);
+                responsesToLose.set(1);
+                assertThat(lease.release()).isEqualTo(ReleaseOutcome.UNKNOWN);
+                time.sleep(s(1));
+                responsesToLose.set(2);
+                assertThatThrownBy(() -> client.tryAcquire(X)).isInstanceOf(LockUnavailableException.class);
+                assertThat(takes).hasValue(3);
+            }
+        });
+    }
+
+    @Test
+    void leasesSurviveAServerThatIsSlowerThanTheTimeout() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                List<Lease> leases = new ArrayList<>();
+                for (int i = 0; i < 40; i++) {
+                    leases.add(client.acquire(LockRequest.of("n" + i)));
+                }
+                latency = s(3);
+                var unused = client.acquireAsync(X.waitForever());
+                time.sleep(s(120));
+                assertThat(leases).allMatch(Lease::isHeld);
+            }
+        });
+    }
+}
