@@ -62,7 +62,7 @@ final class ClusterSuccession {
         List<String> configured = requests.members().targets();
         Map<String, CompletableFuture<StatusResponse>> statuses = new HashMap<>();
         // Callers discard the usual connections, which would look like silence. A shared client is not closed here.
-        try (MemberSelector members = requests.members().withOwnConnections()) {
+        try (MemberSelector members = requests.members().withOwnConnections(requests.operationTimeout())) {
             MemberClient client = members.current().client();
             Stream.concat(configured.stream(), advertised.stream())
                     .distinct()

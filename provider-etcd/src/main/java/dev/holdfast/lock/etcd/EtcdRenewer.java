@@ -22,16 +22,27 @@ import org.jspecify.annotations.Nullable;
  * behind other responses on the I/O thread, nor fail when a caller's timeout makes the client reconnect.
  */
 final class EtcdRenewer {
+    /** The client gives a repeated renewal at most this many operation timeouts. */
+    private static final int SLOW_FACTOR = 4;
+
     private final RequestRunner shared;
     private final RequestRunner reserved;
+    /** Serves repeated renewals, because the other connections end each call at the operation timeout. */
+    private final RequestRunner slow;
+
     private final LockDelay lockDelay;
     private final TimeSource time;
 
     EtcdRenewer(RequestRunner requests, LockDelay lockDelay, TimeSource time) {
         this.shared = requests;
-        this.reserved = new RequestRunner(requests.members().withOwnConnections(), time, requests.operationTimeout());
+        this.reserved = withOwnConnections(requests, time, requests.operationTimeout());
+        this.slow = withOwnConnections(requests, time, SLOW_FACTOR * requests.operationTimeout());
         this.lockDelay = lockDelay;
         this.time = time;
+    }
+
+    private static RequestRunner withOwnConnections(RequestRunner requests, TimeSource time, long timeout) {
+        return new RequestRunner(requests.members().withOwnConnections(timeout), time, timeout);
     }
 
     /** The renewal of one hold, which the first definite result from any member completes. */
@@ -55,7 +66,8 @@ final class EtcdRenewer {
 
     /** Returns the state of each hold. Renewals that one member does not confirm in time are sent to the next. */
     List<HoldState> renew(List<EtcdHold> holds, long deadline) throws InterruptedException {
-        RequestRunner requests = shared.wasCrowded() ? reserved : shared;
+        RequestRunner usual = shared.wasCrowded() ? reserved : shared;
+        RequestRunner requests = deadline - time.nanoTime() > shared.operationTimeout() ? slow : usual;
         List<Renewal> renewals = holds.stream().map(Renewal::new).toList();
         CompletableFuture<Void> allDecided = RequestRunner.allDone(
                 renewals.stream().map(renewal -> renewal.result).toList());
@@ -149,5 +161,6 @@ final class EtcdRenewer {
 
     void close() {
         reserved.close();
+        slow.close();
     }
 }

@@ -38,6 +38,7 @@ final class FailoverSelector implements MemberSelector {
 
     private final EtcdSettings settings;
     private final TimeSource time;
+    private final long callTimeoutNanos;
     private final @Nullable SslContext tls;
     private final ClusterIdentity cluster;
     private final List<String> targets;
@@ -59,13 +60,18 @@ final class FailoverSelector implements MemberSelector {
     private boolean broken;
 
     FailoverSelector(EtcdSettings settings, TimeSource time) throws BackendException {
-        this(settings, tls(settings.tls()), new ClusterIdentity(), time);
+        this(settings, tls(settings.tls()), new ClusterIdentity(), time, settings.operationTimeout());
     }
 
     private FailoverSelector(
-            EtcdSettings settings, @Nullable SslContext tls, ClusterIdentity cluster, TimeSource time) {
+            EtcdSettings settings,
+            @Nullable SslContext tls,
+            ClusterIdentity cluster,
+            TimeSource time,
+            long callTimeoutNanos) {
         this.settings = settings;
         this.time = time;
+        this.callTimeoutNanos = callTimeoutNanos;
         this.tls = tls;
         this.cluster = cluster;
         targets = settings.members().stream()
@@ -144,7 +150,7 @@ final class FailoverSelector implements MemberSelector {
     }
 
     private MemberConnection connect(int member) {
-        MemberChannel channel = new MemberChannel(targets.get(member), tls, time, settings.operationTimeout());
+        MemberChannel channel = new MemberChannel(targets.get(member), tls, time, callTimeoutNanos);
         try {
             Credentials login = settings.credentials().current();
             logins[member] = login;
@@ -251,8 +257,8 @@ final class FailoverSelector implements MemberSelector {
     }
 
     @Override
-    public MemberSelector withOwnConnections() {
-        return new FailoverSelector(settings, tls, cluster, time);
+    public MemberSelector withOwnConnections(long callTimeoutNanos) {
+        return new FailoverSelector(settings, tls, cluster, time, callTimeoutNanos);
     }
 
     @Override

@@ -27,7 +27,7 @@ interface MemberSelector extends AutoCloseable {
     void onReconnect(Runnable action);
 
     /** Returns a selector with connections of its own, or this one if it cannot open any. */
-    default MemberSelector withOwnConnections() {
+    default MemberSelector withOwnConnections(long callTimeoutNanos) {
         return this;
     }
 

@@ -48,11 +48,11 @@ public final class JedisConnector implements NodeConnector {
         this.time = time;
         this.operationTimeout = operationTimeout;
         subscriber = new Subscriber(new JedisPubSubServer(source, time, operationTimeout), time, operationTimeout);
-        sharedPipeline = newPipeline();
+        sharedPipeline = newPipeline(operationTimeout);
     }
 
-    private PooledPipeline newPipeline() {
-        return new PooledPipeline(source, time, operationTimeout, subscriber::reconnect);
+    private PooledPipeline newPipeline(long timeout) {
+        return new PooledPipeline(source, time, timeout, subscriber::reconnect);
     }
 
     @Override
@@ -108,7 +108,8 @@ public final class JedisConnector implements NodeConnector {
         }
         try {
             // With a connection of its own, a batch that hangs delays no other renewal.
-            return runPipelined(begin() ? newPipeline() : sharedPipeline, script, calls, deadline);
+            long timeout = Math.max(operationTimeout, deadline - time.nanoTime());
+            return runPipelined(begin() ? newPipeline(timeout) : sharedPipeline, script, calls, deadline);
         } finally {
             runningScripts.decrementAndGet();
         }

@@ -1,0 +1,75 @@
+package dev.holdfast.compatibility;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.Wait;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** N3: each renewal takes longer than the operation timeout, for more than a lease. */
+@Tag("full")
+class SlowServerIT {
+    private static final LockRequest JOB = LockRequest.of("slowjob").waitUpTo(Duration.ofMinutes(2));
+
+    @ParameterizedTest
+    @Execution(ExecutionMode.CONCURRENT)
+    @ValueSource(strings = {"redis", "etcd", "postgresql", "mongodb"})
+    void leaseSurvivesReplicationLag(String scheme) throws Exception {
+        try (Servers servers = Servers.start(scheme)) {
+            InetSocketAddress server = servers.nodes().get(0).address();
+            try (LaggingProxy proxy = new LaggingProxy(server, JOB.name());
+                    LockClient client =
+                            LockProviders.open(servers.uri().replace(LockOptions.show(server), proxy.address()));
+                    Lease lease = client.acquire(JOB)) {
+                proxy.lag(Duration.ofSeconds(3));
+                assertSurvives(lease);
+                assertThat(proxy.delayedRequests()).isGreaterThan(2);
+                proxy.lag(Duration.ZERO);
+            }
+        }
+    }
+
+    private static void assertSurvives(Lease lease) throws InterruptedException {
+        Wait.pass(lease.duration().multipliedBy(2));
+        lease.ensureHeld();
+    }
+
+    /** The remedies of docs/limits.md, where every response is slow. */
+    @ParameterizedTest
+    @Execution(ExecutionMode.CONCURRENT)
+    @CsvSource({"redlock, &node-timeout=500ms&", "zookeeper, ?"})
+    void leaseSurvivesASlowNetworkWithALongerTimeout(String scheme, String options) throws Exception {
+        List<Link> links = new ArrayList<>();
+        try (Servers servers = Servers.start(scheme)) {
+            String uri = servers.uri();
+            for (Node node : servers.nodes()) {
+                Link link = Link.to(node::address);
+                links.add(link);
+                uri = uri.replace(LockOptions.show(node.address()), LockOptions.show(link.address()));
+            }
+            try (LockClient client = LockProviders.open(uri + options + "operation-timeout=8s");
+                    Lease lease = client.acquire(JOB)) {
+                links.forEach(link -> link.delay(Duration.ofMillis(1500)));
+                assertSurvives(lease);
+                links.forEach(link -> link.delay(Duration.ZERO));
+            }
+        } finally {
+            links.forEach(Link::close);
+        }
+    }
+}
