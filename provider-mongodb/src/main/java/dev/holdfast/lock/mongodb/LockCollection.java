@@ -6,6 +6,7 @@ import com.mongodb.ReadConcern;
 import com.mongodb.client.MongoDatabase;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.PollingBackend.Grant;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,9 +66,6 @@ final class LockCollection {
     private static final Document STATUS =
             Document.parse("{owner: 1, token: 1, remaining: {$subtract: ['$expiresAt', '$$NOW']}}");
 
-    /** One grant. A delayed acquire can bring back an owner ID after a loss, but only with another token. */
-    record Grant(String name, String owner, long token) {}
-
     private final String namespace;
     private final AtomicLong knownFloor = new AtomicLong();
 
@@ -76,12 +74,12 @@ final class LockCollection {
     }
 
     /**
-     * Takes a lock, or returns empty if it is busy.
+     * Takes a lock and returns its token, or returns empty if it is busy.
      *
      * <p>An update cannot read a second document, so the client sends the token floor that it knows. If the floor has
      * risen since, the query matches the floor document, which sorts before every lock, and the client tries again.
      */
-    Optional<Grant> acquire(MongoDatabase database, String name, String owner, Duration lease) {
+    OptionalLong acquire(MongoDatabase database, String name, String owner, Duration lease) {
         long floor = knownFloor.get();
         Document query = new Document("_id", new Document("$in", List.of(namespace, id(name))))
                 .append("floor", new Document("$not", new Document("$lte", floor)));
@@ -99,7 +97,7 @@ final class LockCollection {
             result = write(database, command).orElseThrow();
         } catch (MongoCommandException e) {
             if (e.getErrorCode() == DUPLICATE_KEY) {
-                return Optional.empty(); // A concurrent acquire has just created the document.
+                return OptionalLong.empty(); // A concurrent acquire has just created the document.
             }
             throw e;
         }
@@ -107,9 +105,7 @@ final class LockCollection {
             knownFloor.accumulateAndGet(raised.longValue(), Math::max);
             return acquire(database, name, owner, lease);
         }
-        return owner.equals(result.get("owner"))
-                ? Optional.of(new Grant(name, owner, number(result, "token")))
-                : Optional.empty();
+        return owner.equals(result.get("owner")) ? OptionalLong.of(number(result, "token")) : OptionalLong.empty();
     }
 
     boolean renew(MongoDatabase database, Grant grant, Duration lease) {
@@ -189,7 +185,9 @@ final class LockCollection {
     private static Optional<Document> write(MongoDatabase database, Document command) {
         Document response = database.runCommand(command.append("writeConcern", MAJORITY));
         if (response.get("writeConcernError") instanceof Document error) {
-            throw new MongoException("a majority of the replica set did not confirm the write: " + error.get("errmsg"));
+            throw new MongoException(
+                    error.getInteger("code", 0),
+                    "a majority of the replica set did not confirm the write: " + error.get("errmsg"));
         }
         return Optional.ofNullable(response.get("value", Document.class));
     }

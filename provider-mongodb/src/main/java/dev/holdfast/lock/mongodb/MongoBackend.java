@@ -1,45 +1,56 @@
 package dev.holdfast.lock.mongodb;
 
+import com.mongodb.MongoClientSettings;
+import com.mongodb.ReadConcern;
+import com.mongodb.ReadPreference;
 import com.mongodb.client.MongoClient;
+import com.mongodb.client.MongoDatabase;
 import dev.holdfast.lock.LockStatus;
-import dev.holdfast.lock.spi.AcquireAttempt;
-import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
-import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.TokenCounter;
 import dev.holdfast.lock.spi.support.Backends;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.PollingBackend;
 import dev.holdfast.lock.spi.support.ProbeCache;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
 
 /** One client's locks in MongoDB. The engine does the waiting, the retrying and the scheduling of renewals. */
-final class MongoBackend implements LockBackend, Inspection, TokenCounter {
+final class MongoBackend extends PollingBackend implements Inspection, TokenCounter {
     /** A majority write can take hundreds of milliseconds, and the first one also creates the collection. */
     private static final long MIN_LEASE_MILLIS = 1000;
     /** Leaves more tokens than a lock can ever use. */
     private static final long MAX_FLOOR = 1L << 62;
+    /** With MongoDB's defaults, majority writes resume within this time after a primary has begun to hang. */
+    private static final Duration FAILOVER = Duration.ofSeconds(25);
+
+    private static final Duration MIN_RENEWAL_INTERVAL = Duration.ofSeconds(5);
 
     private final MongoClient client;
     private final Runnable disconnect;
     private final MongoSettings settings;
     private final TimeSource time;
-    private final MongoRequests requests;
+    private final MongoDatabase database;
     private final LockCollection locks;
     private final ProbeCache<MongoProbe> probes;
 
     private MongoBackend(MongoClient client, Runnable disconnect, MongoSettings settings, TimeSource time)
             throws BackendException, InterruptedException {
+        super(time, settings.pollInterval(), settings.connections());
         this.client = client;
         this.disconnect = disconnect;
         this.settings = settings;
         this.time = time;
-        this.requests = new MongoRequests(client, settings, time);
+        this.database = client.getDatabase(settings.database())
+                .withCodecRegistry(MongoClientSettings.getDefaultCodecRegistry())
+                .withReadPreference(ReadPreference.primary())
+                .withReadConcern(ReadConcern.LOCAL);
         this.locks = new LockCollection(settings.namespace());
         this.probes = new ProbeCache<>(time, probe(), MongoGuarantees::evaluate, this::probeAgain);
     }
@@ -64,7 +75,7 @@ final class MongoBackend implements LockBackend, Inspection, TokenCounter {
     private MongoProbe probe() throws BackendException, InterruptedException {
         long deadline = time.nanoTime() + settings.operationTimeout().toNanos();
         try {
-            return requests.sendNow(deadline, database -> MongoProbe.read(database, client.getClusterDescription()));
+            return sendNow(deadline, timeout -> MongoProbe.read(database(timeout), client.getClusterDescription()));
         } catch (BackendException e) {
             throw MongoErrors.untrustedCertificate(client.getClusterDescription())
                     .orElse(e);
@@ -91,42 +102,76 @@ final class MongoBackend implements LockBackend, Inspection, TokenCounter {
     }
 
     @Override
-    public AcquireResult acquire(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        MongoProbe probe = probes.snapshot();
-        probe.requireUsable();
-        Duration lease = Collections.max(List.of(attempt.lease(), attempt.minimumHold()));
-        long sentAt = time.nanoTime(); // before the request (rule P2)
-        Optional<LockCollection.Grant> grant = requests.sendAcquire(
-                deadline, database -> locks.acquire(database, attempt.name(), attempt.id(), lease));
-        if (grant.isEmpty()) {
-            // The jitter keeps a waiter from always missing the gaps of a holder that has the same rhythm.
-            long interval = settings.pollInterval().toNanos();
-            return new AcquireResult.Busy(
-                    Duration.ofNanos(ThreadLocalRandom.current().nextLong(interval / 2, interval)));
-        }
-        return new AcquireResult.Granted(new MongoHold(grant.get(), probe.deployment(), locks, requests, time), sentAt);
+    public Duration renewalInterval(Duration lease) {
+        return Collections.max(List.of(MIN_RENEWAL_INTERVAL, lease.minus(FAILOVER)));
     }
 
     @Override
-    public boolean abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        // Cleanups share the queue of the acquires, so that timed-out acquires cannot outpace them (rule X7).
-        requests.sendAcquire(deadline, database -> locks.release(database, attempt.name(), attempt.id()));
-        return false; // A delayed acquire may still arrive.
+    protected OptionalLong take(String name, String owner, Duration lease, Duration timeout) throws BackendException {
+        probes.snapshot().requireUsable();
+        return locks.acquire(database(timeout), name, owner, lease);
+    }
+
+    @Override
+    protected boolean extend(Grant grant, Duration lease, Duration timeout) {
+        return locks.renew(database(timeout), grant, lease);
+    }
+
+    @Override
+    protected boolean owns(Grant grant, Duration timeout) {
+        // A primary that is cut off answers any weaker read. Servers without replication reject a linearizable one.
+        ReadConcern concern = switch (probes.snapshot().deployment()) {
+            case REPLICA_SET, SHARDED -> ReadConcern.LINEARIZABLE;
+            case STANDALONE, UNKNOWN -> ReadConcern.LOCAL;
+        };
+        return locks.isHeld(database(timeout), grant, concern);
+    }
+
+    @Override
+    protected boolean free(String name, String owner, Duration timeout) {
+        return locks.release(database(timeout), name, owner);
+    }
+
+    @Override
+    protected boolean expireAfter(Grant grant, Duration remaining, Duration timeout) {
+        locks.expireAfter(database(timeout), grant, remaining);
+        return true;
+    }
+
+    /** Allows at least the operation timeout, because the driver closes a connection whose request has timed out. */
+    private MongoDatabase database(Duration timeout) {
+        return database.withTimeout(
+                Math.max(settings.operationTimeout().toMillis(), timeout.toMillis()), TimeUnit.MILLISECONDS);
+    }
+
+    @Override
+    protected BackendException translate(Throwable failure) {
+        return MongoErrors.translate(failure, client.getClusterDescription());
+    }
+
+    @Override
+    protected String explainTimeout() {
+        return MongoErrors.explainTimeout(client.getClusterDescription());
+    }
+
+    @Override
+    protected boolean shouldResend(Throwable failure) {
+        return MongoErrors.needsAnotherConnection(failure);
     }
 
     @Override
     public LockStatus inspect(String name, long deadline) throws BackendException, InterruptedException {
-        return requests.send(deadline, database -> locks.inspect(database, name));
+        return send(deadline, timeout -> locks.inspect(database(timeout), name));
     }
 
     @Override
     public Optional<List<LockStatus>> heldLocks(long deadline) throws BackendException, InterruptedException {
-        return Optional.of(requests.send(deadline, locks::heldLocks));
+        return Optional.of(send(deadline, timeout -> locks.heldLocks(database(timeout))));
     }
 
     @Override
     public boolean revoke(String name, String holder, long deadline) throws BackendException, InterruptedException {
-        return requests.send(deadline, database -> locks.release(database, name, holder));
+        return send(deadline, timeout -> locks.release(database(timeout), name, holder));
     }
 
     @Override
@@ -134,8 +179,8 @@ final class MongoBackend implements LockBackend, Inspection, TokenCounter {
         if (floor > MAX_FLOOR) {
             throw new IllegalArgumentException("MongoDB's tokens can be raised to at most " + MAX_FLOOR);
         }
-        requests.send(deadline, database -> {
-            locks.raiseFloor(database, floor);
+        send(deadline, timeout -> {
+            locks.raiseFloor(database(timeout), floor);
             return true;
         });
     }

@@ -1,12 +1,15 @@
 package dev.holdfast.lock.mongodb;
 
 import com.mongodb.MongoCommandException;
+import com.mongodb.MongoConnectionPoolClearedException;
+import com.mongodb.MongoException;
 import com.mongodb.MongoIncompatibleDriverException;
 import com.mongodb.MongoNodeIsRecoveringException;
 import com.mongodb.MongoNotPrimaryException;
 import com.mongodb.MongoSecurityException;
 import com.mongodb.MongoSocketException;
 import com.mongodb.MongoTimeoutException;
+import com.mongodb.connection.ClusterConnectionMode;
 import com.mongodb.connection.ClusterDescription;
 import com.mongodb.connection.ServerDescription;
 import dev.holdfast.lock.Option;
@@ -38,11 +41,18 @@ final class MongoErrors {
             8000, // AtlasError, such as a missing permission or a full quota
             13297); // DatabaseDifferCase
 
+    /** The errors of a write concern whose primary has stepped down or is shutting down. */
+    private static final Set<Integer> STEPPED_DOWN = Set.of(
+            91, // ShutdownInProgress
+            189, // PrimarySteppedDown
+            11600, // InterruptedAtShutdown
+            11602); // InterruptedDueToReplStateChange
+
     private MongoErrors() {}
 
     static BackendException translate(Throwable failure, ClusterDescription cluster) {
         if (failure instanceof MongoTimeoutException) {
-            return timedOut(true, cluster);
+            return new BackendException(Kind.UNCLEAR, "The request timed out: " + explainTimeout(cluster), null);
         }
         if (failure instanceof NoSuchMethodError) {
             return driverTooOld();
@@ -60,7 +70,8 @@ final class MongoErrors {
             if (error.getErrorCode() == UNAUTHORIZED) {
                 return refused("The MongoDB user needs the role readWrite on the database. " + message, error);
             }
-            if (error instanceof MongoNotPrimaryException) {
+            if (error instanceof MongoNotPrimaryException
+                    && cluster.getConnectionMode() == ClusterConnectionMode.SINGLE) {
                 message += "; to follow the primary, set replicaSet and leave out directConnection";
             }
             return new BackendException(isPermanent(error) ? Kind.REFUSED : Kind.UNCLEAR, message, error);
@@ -68,12 +79,21 @@ final class MongoErrors {
         return new BackendException(Kind.UNCLEAR, "The request to MongoDB failed: " + failure, failure);
     }
 
+    /** Returns whether the connection was closed, or no longer leads to the primary. The driver then chooses another. */
+    static boolean needsAnotherConnection(Throwable failure) {
+        return failure instanceof MongoSocketException
+                || failure instanceof MongoConnectionPoolClearedException
+                || failure instanceof MongoNotPrimaryException
+                || failure instanceof MongoNodeIsRecoveringException
+                || (failure instanceof MongoException error && STEPPED_DOWN.contains(error.getCode()));
+    }
+
     static boolean isPermanent(MongoCommandException error) {
         return error.getErrorCode() == UNAUTHORIZED || PERMANENT.contains(error.getErrorCode());
     }
 
     /** Describes each server, because the driver reports a refused connection or certificate only as a timeout. */
-    static BackendException timedOut(boolean sent, ClusterDescription cluster) {
+    static String explainTimeout(ClusterDescription cluster) {
         String servers = cluster.getServerDescriptions().stream()
                 .map(server -> server.getAddress() + ": " + describe(server))
                 .collect(Collectors.joining(", "));
@@ -81,13 +101,9 @@ final class MongoErrors {
             servers = Objects.toString(cluster.getSrvResolutionException(), "no server was found");
         }
         String cause = cluster.hasWritableServer()
-                ? "a majority of the members may be down or lagging, or the operation-timeout may be too short"
+                ? "a majority of MongoDB's members may be down or lagging, or the operation-timeout may be too short"
                 : "no primary was found; check the servers, the hosts and replicaSet";
-        return new BackendException(
-                sent ? Kind.UNCLEAR : Kind.UNAVAILABLE,
-                "The request to MongoDB timed out" + (sent ? "" : " behind earlier ones") + ": " + cause + " ("
-                        + servers + ")",
-                null);
+        return cause + " (" + servers + ")";
     }
 
     /** Has no cause, because the engine would replace the message of a linkage error by a general one. */

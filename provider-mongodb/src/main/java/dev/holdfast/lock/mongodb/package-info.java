@@ -7,10 +7,10 @@
  * <p>Read the classes in this order:
  *
  * <ul>
- *   <li><b>The SPI.</b> {@code MongoLockProvider} opens a {@code MongoBackend}, which grants a {@code MongoHold}.
+ *   <li><b>The SPI.</b> {@code MongoLockProvider} opens a {@code MongoBackend}, which is a {@code PollingBackend}.
  *   <li><b>The algorithm.</b> {@code LockCollection} has the documents, the commands and the safety argument.
  *   <li><b>Guarantees.</b> {@code MongoProbe} reads the deployment, and {@code MongoGuarantees} derives the claims.
- *   <li><b>Requests.</b> {@code MongoRequests} enforces deadlines, and {@code MongoErrors} classifies failures.
+ *   <li><b>Failures.</b> {@code MongoErrors} classifies the driver's exceptions.
  *   <li><b>Options.</b> {@code MongoSettings} has those of every client, and {@code MongoConnector} those of the driver.
  * </ul>
  *

@@ -43,6 +43,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the stored documents, the requests and the manual's recipes on a replica set with one member. */
 class MongoLocksIT {
@@ -72,7 +73,8 @@ class MongoLocksIT {
         database = servers.database(name);
         documents = database.getCollection("holdfast_locks");
         application = MongoClients.create(MongoClientSettings.builder()
-                .applyConnectionString(new ConnectionString(servers.uri(name) + "&w=0&readPreference=secondary"))
+                .applyConnectionString(new ConnectionString(
+                        servers.uri(name) + "&w=0&readPreference=secondary&heartbeatFrequencyMS=500"))
                 .applicationName(name)
                 .addCommandListener(new CommandListener() {
                     @Override
@@ -153,22 +155,46 @@ class MongoLocksIT {
     @Test
     void aTimeoutDoesNotBlameAPrimaryThatResponds() {
         application.listDatabaseNames().first();
-        assertThat(MongoErrors.timedOut(true, application.getClusterDescription()))
-                .hasMessageContaining("majority")
-                .hasMessageNotContaining("no primary");
+        assertThat(MongoErrors.explainTimeout(application.getClusterDescription()))
+                .contains("majority")
+                .doesNotContain("no primary");
     }
 
     @Test
     void aWriteThatNoMajorityConfirmedIsNoGrant() throws Exception {
         try (LockClient locks = open()) {
-            servers.run(servers.primary(), """
-                    {configureFailPoint: 'failCommand', mode: {times: 1}, data: {failCommands: ['findAndModify'],
-                      appName: '%s', writeConcernError: {code: 100, errmsg: 'too few members'}}}""".formatted(name));
+            failWrites(1, "writeConcernError: {code: 100, errmsg: 'too few members'}");
             assertThatThrownBy(() -> locks.acquire(LockRequest.of("a").waitUpTo(Duration.ZERO)))
                     .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("too few members");
             assertThat(tokenOf(locks, "a")).isEqualTo(2);
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"closeConnection: true", "errorCode: 10107", "writeConcernError: {code: 189, errmsg: 'down'}"})
+    void aCallWithoutAWaitSurvivesAClosedConnectionOrAStepDown(String failure) throws Exception {
+        try (LockClient locks = open()) {
+            failWrites(1, failure);
+            assertThat(locks.tryCall(LockRequest.of("a"), Lease::token)).contains(1L);
+        }
+    }
+
+    @Test
+    void aClientThatFollowsThePrimaryIsNotAdvisedToDoSo() throws Exception {
+        try (LockClient locks = open()) {
+            failWrites(2, "errorCode: 10107");
+            assertThatThrownBy(() -> locks.tryAcquire(LockRequest.of("a")))
+                    .hasMessageContaining("10107")
+                    .hasMessageNotContaining("set replicaSet");
+        }
+    }
+
+    private void failWrites(int times, String failure) throws Exception {
+        servers.run(servers.primary(), """
+                {configureFailPoint: 'failCommand', mode: {times: %s},
+                  data: {failCommands: ['findAndModify'], appName: '%s', %s}}""".formatted(times, name, failure));
     }
 
     @Test

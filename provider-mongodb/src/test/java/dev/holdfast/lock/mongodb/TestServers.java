@@ -65,7 +65,8 @@ final class TestServers implements AutoCloseable {
         try {
             set.run(set.nodes.get(0), """
                     {replSetInitiate: {_id: 'rs', members: [%s],
-                      settings: {electionTimeoutMillis: %d, heartbeatIntervalMillis: 500}}}""".formatted(list, electionTimeout.toMillis()));
+                      settings: {electionTimeoutMillis: %d, heartbeatIntervalMillis: %d}}}""".formatted(
+                            list, electionTimeout.toMillis(), Math.max(500, electionTimeout.toMillis() / 5)));
             set.awaitHealthy();
         } catch (Exception | AssertionError e) {
             set.close();
