@@ -21,6 +21,7 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Backends;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
@@ -83,8 +84,10 @@ public final class MiniRedisProvider implements LockProvider {
         reader.require(options.password().isEmpty(), "passwords are not supported");
         reader.finish();
 
-        RedisScripts redis = new RedisScripts(hosts.get(0), time);
-        redis.eval(time.nanoTime() + timeout.toNanos(), "return 1", List.of()); // fails if the server is unreachable
-        return new MiniRedisBackend(redis, time, namespace, pollInterval);
+        RedisScripts redis = new RedisScripts(hosts.get(0), namespace, timeout);
+        return Backends.open("Redis", redis::close, () -> {
+            redis.eval(timeout, "return 1", "any"); // fails if the server is unreachable
+            return new MiniRedisBackend(redis, time, pollInterval);
+        });
     }
 }
