@@ -35,9 +35,14 @@ class StalledBackendTest {
         for (int oneIn : new int[] {4, 25}) {
             Report report = DirectRun.of(new Stalling(oneIn).harness(true, true), Catalog.safety(), ".*", reports);
             assertThat(report.failures()).as("failures that the stalls cause").isNotEmpty();
-            assertThat(ConsoleSummary.of(report))
-                    .containsOnlyOnce("] Timed out: ")
-                    .containsOnlyOnce("Harness.lease()");
+            String console = ConsoleSummary.of(report);
+            assertThat(console).containsOnlyOnce("Harness.lease()");
+            assertThat(console.lines().dropWhile(line -> !line.contains("] Timed out: ")))
+                    .hasSameSizeAs(report.failures().stream()
+                            .filter(failure -> failure.result().detail().contains(CheckResult.TIMED_OUT))
+                            .toList())
+                    .isNotEmpty()
+                    .allMatch(line -> line.matches("\\[liveness] Timed out: \\w+: .+"));
             assertThat(report.failures())
                     .extracting(failure -> failure.result().detail())
                     .noneMatch(detail -> detail.startsWith("E1 is broken"));

@@ -51,24 +51,32 @@ public final class ConsoleSummary {
     }
 
     private static void failures(StringBuilder out, Report report) {
-        // Checks that failed with the same message, as after a configuration error, share one entry. So do timeouts.
+        // Checks that failed with the same message, as after a configuration error, share one entry.
         Map<String, List<Failure>> byMessage = report.failures().stream()
-                .collect(Collectors.groupingBy(
-                        f -> f.result().isTimeout()
-                                ? CheckResult.TIMED_OUT
-                                : f.result().detail(),
-                        LinkedHashMap::new,
-                        Collectors.toList()));
+                .filter(f -> !f.result().isTimeout())
+                .collect(Collectors.groupingBy(f -> f.result().detail(), LinkedHashMap::new, Collectors.toList()));
         int printed = 0;
         for (List<Failure> same : byMessage.values()) {
             BugReport bug = report.bugReport(same.get(0));
-            String likeness = same.get(0).result().isTimeout() ? "that timed out" : "with this message";
-            String more = same.size() > 1 ? " (and " + (same.size() - 1) + " more checks " + likeness + ")" : "";
+            String more = same.size() > 1 ? " (and " + (same.size() - 1) + " more checks with this message)" : "";
             out.append(printed <= DETAILED_FAILURES ? "\n" : "");
             String text = bug.toString();
             int heading = text.indexOf('\n');
             out.append(text, 0, heading).append(more);
             out.append(printed++ < DETAILED_FAILURES ? text.substring(heading) : "\n");
         }
+        String timeouts = report.failures().stream()
+                .filter(f -> f.result().isTimeout())
+                .map(f -> "[%s] Timed out: %s: %s\n"
+                        .formatted(
+                                f.label(),
+                                f.check().shortName(),
+                                report.bugReport(f)
+                                        .observation()
+                                        .lines()
+                                        .findFirst()
+                                        .orElse("")))
+                .collect(Collectors.joining());
+        out.append(timeouts.isEmpty() ? "" : "\n" + timeouts);
     }
 }
