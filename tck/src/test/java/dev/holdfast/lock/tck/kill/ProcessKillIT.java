@@ -17,7 +17,7 @@ class ProcessKillIT extends RealTimeKillSupport {
     @Test
     void excludesNoOtherProcess() throws Exception {
         assertDetects(
-                new OneTableForEachProcess(), "E1_processesExcludeEachOther", "evidence: two holders: A was granted");
+                new OneTableForEachProcess(), "E1_processesExcludeEachOther", "of its lease left when A was granted");
         assertDetects(new OneTableForEachProcess(), "E5_contendingProcessesNeverOverlap", "is wrong: two holders");
         assertDetects(
                 new OneTableForEachProcess(),

@@ -57,7 +57,7 @@ final class StaleHolder {
         Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
-            ctx.conditions().set(name, Condition.STALE_UNLOCK);
+            beginStaleCall(ctx, name, Condition.STALE_UNLOCK);
             assertEquals(client + "'s release of its lost lease", ReleaseOutcome.NOT_HELD, client.release(stale));
             assertKept(held.get(), next, witness, client + " has released its lost lease");
             ctx.conditions().trialPassed(name);
@@ -69,7 +69,7 @@ final class StaleHolder {
         Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
-            ctx.conditions().set(name, Condition.STALE_RENEWAL);
+            beginStaleCall(ctx, name, Condition.STALE_RENEWAL);
             String cause = client + " has renewed its lost lease";
             boolean renewed = client.renewEnded(stale).isPresent();
             assertTrue(!renewed || !held.get().isHeld(), "%s with success, although %s is held", cause, held.get());
@@ -82,7 +82,7 @@ final class StaleHolder {
     void close(TestClient witness) throws InterruptedException {
         acquire(Next.RIVAL);
         Lease held = replace(Next.RIVAL).orElseThrow();
-        ctx.conditions().set(name, Condition.STALE_UNLOCK);
+        beginStaleCall(ctx, name, Condition.STALE_UNLOCK);
         client.close();
         assertKept(held, Next.RIVAL, witness, client + " was closed after it had lost its lease");
         ctx.conditions().trialPassed(name);
@@ -115,7 +115,7 @@ final class StaleHolder {
             stale.release(name);
             return;
         }
-        ctx.conditions().set(name, Condition.STALE_UNLOCK);
+        beginStaleCall(ctx, name, Condition.STALE_UNLOCK);
         stale.release(name);
         ctx.log("P has released its lost lease of " + name);
         boolean granted =
@@ -127,6 +127,11 @@ final class StaleHolder {
                 name);
         next.release(name);
         ctx.conditions().trialPassed(name);
+    }
+
+    private static void beginStaleCall(CheckContext ctx, String name, Condition condition) {
+        ctx.conditions().set(name, condition);
+        ctx.conditions().beginPhase(name, condition, ctx.history().now());
     }
 
     private static String acquireFixedLease(TakerProcess process, String name, Duration lease) throws Exception {
@@ -145,6 +150,8 @@ final class StaleHolder {
 
     /** Lets the lease expire, and returns that of the next holder. A client may refuse its own second caller. */
     private Optional<Lease> replace(Next next) throws InterruptedException {
+        ctx.conditions()
+                .beginPhase(name, Condition.CLIENT_PARTITION, ctx.history().now());
         client.partition();
         Duration expiry = next == Next.OWN_CLIENT_AND_LEASE
                 ? Clients.equalLease(ctx, name).lease()

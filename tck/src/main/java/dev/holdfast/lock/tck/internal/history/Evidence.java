@@ -52,16 +52,25 @@ public record Evidence(
                 : Duration.ZERO;
     }
 
+    /**
+     * Returns the first lease's remaining validity at the second grant. A child process reports none, and an adapter
+     * whose library renews reports 1 ns; the observed validity then stands in.
+     */
+    private long nanosLeft() {
+        long reported =
+                second.othersLeft().getOrDefault(first.id(), Duration.ZERO).toNanos();
+        return reported > 1 ? reported : first.validUntil() - second.grantedAt();
+    }
+
     /** States the observation in one sentence. */
     @Override
     public String toString() {
         String grant = "%s was granted %s at %s".formatted(holder(second), lock().name(), millis(second.grantedAt()));
+        String early =
+                "%s had at least %s of its lease left when %s".formatted(holder(first), millis(nanosLeft()), grant);
         return switch (kind) {
-            case TWO_HOLDERS ->
-                "two holders: %s while %s held it; both leases were valid for at least %s"
-                        .formatted(grant, holder(first), millis(overlap().toNanos()));
-            case FREED_UNDER_VALID_LEASE ->
-                "a lock was freed under a valid lease: %s while %s held it".formatted(grant, holder(first));
+            case TWO_HOLDERS -> "two holders: " + early;
+            case FREED_UNDER_VALID_LEASE -> "a lock was freed under a valid lease: " + early;
             case TOKENS_OUT_OF_ORDER ->
                 "tokens out of order: %s with %s token %d, and the previous holder %s had token %d"
                         .formatted(

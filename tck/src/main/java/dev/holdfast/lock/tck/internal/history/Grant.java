@@ -3,6 +3,7 @@ package dev.holdfast.lock.tck.internal.history;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -37,6 +38,10 @@ public final class Grant {
         return outer.id().equals(inner.id())
                 && outer.holder().equals(inner.holder())
                 && (mayBeValid() || inner.requestedAt() < record().validUntil());
+    }
+
+    Duration remaining() {
+        return leases.stream().map(Lease::remaining).max(Duration::compareTo).orElse(Duration.ZERO);
     }
 
     boolean mayBeValid() {

@@ -29,6 +29,7 @@ public final class HistoryRecorder {
     private final LongSupplier clock;
     private final LockGuarantees claims;
     private final AtomicLong lastTime = new AtomicLong(Long.MIN_VALUE);
+    private final AtomicLong faultFreeUntil = new AtomicLong(Long.MAX_VALUE);
 
     // Guarded by this. No method of a lease that can end its hold is called under the monitor.
     private final Map<LockId, LockLog> locks = new LinkedHashMap<>();
@@ -42,7 +43,7 @@ public final class HistoryRecorder {
     }
 
     /** Returns a time that exceeds all earlier ones, which orders the steps within one instant of virtual time. */
-    private long now() {
+    public long now() {
         return lastTime.accumulateAndGet(clock.getAsLong(), (last, time) -> Math.max(last + 1, time));
     }
 
@@ -86,6 +87,7 @@ public final class HistoryRecorder {
                             requestedAt,
                             grantedAt,
                             grantedAt,
+                            grantedLog.remaining(shared),
                             null),
                     lease,
                     mayReenter,
@@ -108,7 +110,18 @@ public final class HistoryRecorder {
 
     /** Includes the leases that other processes report, in this and all later snapshots. */
     public synchronized void include(Supplier<List<LeaseRecord>> reported) {
+        expectFault();
         processes.add(reported);
+    }
+
+    /** Records that the check may inject a fault from now on. */
+    public void expectFault() {
+        faultFreeUntil.accumulateAndGet(now(), Math::min);
+    }
+
+    /** Returns a time before the first recorded or expected fault. */
+    public long faultFreeUntil() {
+        return faultFreeUntil.get();
     }
 
     /** A revocation or fault in progress. */
@@ -174,6 +187,7 @@ public final class HistoryRecorder {
 
     private synchronized Disruption begin(
             String description, @Nullable Fault fault, Set<Property> waived, Predicate<LeaseRecord> scope) {
+        expectFault();
         long from = now();
         AtomicLong to = new AtomicLong(Long.MAX_VALUE);
         if (!waived.isEmpty()) {

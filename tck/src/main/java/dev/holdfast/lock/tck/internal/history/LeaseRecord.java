@@ -1,5 +1,7 @@
 package dev.holdfast.lock.tck.internal.history;
 
+import java.time.Duration;
+import java.util.Map;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
@@ -13,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param requestedAt a time before the acquire was called
  * @param grantedAt a time after the acquire returned
  * @param validUntil the latest time at which the lease was observed to be valid, or {@code grantedAt} if it never was
+ * @param othersLeft the remaining validity of the conflicting leases just after this grant, by owner ID
  * @param end the release or loss, or null if the check saw neither
  */
 public record LeaseRecord(
@@ -24,6 +27,7 @@ public record LeaseRecord(
         long requestedAt,
         long grantedAt,
         long validUntil,
+        Map<String, Duration> othersLeft,
         @Nullable End end) {
 
     /**
@@ -43,12 +47,12 @@ public record LeaseRecord(
             long requestedAt,
             long grantedAt,
             long validUntil) {
-        return new LeaseRecord(lock, holder, id, false, token, requestedAt, grantedAt, validUntil, null);
+        return new LeaseRecord(lock, holder, id, false, token, requestedAt, grantedAt, validUntil, Map.of(), null);
     }
 
     /** Returns this record for a shared or an exclusive lease. */
     public LeaseRecord inMode(boolean isShared) {
-        return new LeaseRecord(lock, holder, id, isShared, token, requestedAt, grantedAt, validUntil, end);
+        return new LeaseRecord(lock, holder, id, isShared, token, requestedAt, grantedAt, validUntil, othersLeft, end);
     }
 
     /** Returns whether the leases must not overlap, because at least one is exclusive. */
@@ -64,10 +68,10 @@ public record LeaseRecord(
     LeaseRecord observedValidAt(long time, OptionalLong currentToken) {
         OptionalLong largest = currentToken.orElse(0) > token.orElse(0) ? currentToken : token;
         return new LeaseRecord(
-                lock, holder, id, shared, largest, requestedAt, grantedAt, Math.max(validUntil, time), end);
+                lock, holder, id, shared, largest, requestedAt, grantedAt, Math.max(validUntil, time), othersLeft, end);
     }
 
     public LeaseRecord endedBy(End ending) {
-        return new LeaseRecord(lock, holder, id, shared, token, requestedAt, grantedAt, validUntil, ending);
+        return new LeaseRecord(lock, holder, id, shared, token, requestedAt, grantedAt, validUntil, othersLeft, ending);
     }
 }

@@ -1,12 +1,15 @@
 package dev.holdfast.lock.tck.internal.history;
 
 import dev.holdfast.lock.Lease;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The part of a {@link HistoryRecorder} that concerns one lock. Thread-safe. */
@@ -55,6 +58,14 @@ final class LockLog {
     /** Returns the clients to which the servers may have granted the lock, whether or not the clients know that. */
     Set<String> possibleHolders() {
         return Set.copyOf(calls.keySet());
+    }
+
+    /** Returns the remaining validity of the open grants that conflict with a grant in this mode, by owner ID. */
+    Map<String, Duration> remaining(boolean shared) {
+        return openGrants().stream()
+                .filter(grant -> !shared || !grant.record().shared())
+                .collect(Collectors.toUnmodifiableMap(
+                        grant -> grant.record().id(), Grant::remaining, (old, last) -> last));
     }
 
     void observe() {

@@ -104,9 +104,11 @@ public record BugReport(
         return sections.matches() ? sections.group(1).lines().toList() : List.of();
     }
 
-    /** Returns the condition of the failure's lock. */
+    /** Returns the condition of the evidence, or else of the failure's lock. */
     Condition condition() {
-        return Optional.ofNullable(lock).flatMap(failure.trials()::of).orElse(failure.condition());
+        return lock == null || failure.evidence().isPresent()
+                ? failure.condition()
+                : failure.trials().of(lock).orElse(failure.condition());
     }
 
     static String describe(Map<String, String> versions) {

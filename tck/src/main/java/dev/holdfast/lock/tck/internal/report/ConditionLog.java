@@ -13,9 +13,11 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
@@ -25,10 +27,20 @@ import org.jspecify.annotations.Nullable;
  * keeps the observations that the verdict needs besides the check's result. Thread-safe.
  */
 public final class ConditionLog {
+    /** The conditions that a check can create without a record in its history. */
+    private static final Set<Condition> UNRECORDED = EnumSet.of(
+            Condition.STALE_UNLOCK,
+            Condition.STALE_RENEWAL,
+            Condition.CLIENT_CLOCK,
+            Condition.CLIENT_SETTINGS,
+            Condition.COMBINED_FAULTS);
+
+    private final Map<String, NavigableMap<Long, Condition>> phases = new ConcurrentHashMap<>();
     private final Map<String, Condition> conditions = new ConcurrentHashMap<>();
     private final Map<String, String> delayedClients = new ConcurrentHashMap<>();
     private final Set<String> passed = ConcurrentHashMap.newKeySet();
     private final List<Unclaimed> unclaimed = new CopyOnWriteArrayList<>();
+    private volatile long faultFreeUntil = Long.MIN_VALUE;
     private volatile boolean outage;
     private volatile boolean omittedByRevision;
     private volatile @Nullable Duration idleTime;
@@ -39,6 +51,15 @@ public final class ConditionLog {
     /** Records the condition that the lock's trial creates. A later call replaces an earlier one. */
     public void set(String lock, Condition condition) {
         conditions.put(lock, condition);
+    }
+
+    /** Records a step of a trial that creates several conditions in turn, at a time of the check's history. */
+    public void beginPhase(String lock, Condition condition, long at) {
+        phases.computeIfAbsent(lock, name -> new ConcurrentSkipListMap<>()).put(at, condition);
+    }
+
+    public void setFaultFreeUntil(long time) {
+        faultFreeUntil = time;
     }
 
     /**
@@ -95,7 +116,7 @@ public final class ConditionLog {
             Waiver waiver = evidence.waiver();
             Fault fault = waiver == null ? null : waiver.fault();
             if (fault != null) {
-                Condition condition = of(evidence.lock().name()).orElse(check.condition());
+                Condition condition = causeOf(evidence, check);
                 found.add(new Unclaimed(
                         condition == Condition.NO_FAULT ? Condition.of(fault) : condition,
                         evidence.property(),
@@ -108,6 +129,18 @@ public final class ConditionLog {
 
     List<Unclaimed> unclaimed() {
         return unclaimed;
+    }
+
+    /** Returns the condition under which the evidence arose. A fault that began after both grants is not its cause. */
+    Condition causeOf(Evidence evidence, Check check) {
+        long at = Math.max(evidence.first().grantedAt(), evidence.second().grantedAt());
+        NavigableMap<Long, Condition> steps = phases.get(evidence.lock().name());
+        if (steps != null) {
+            Map.Entry<Long, Condition> step = steps.floorEntry(at);
+            return step == null ? Condition.NO_FAULT : step.getValue();
+        }
+        Condition planned = of(evidence.lock().name()).orElse(check.condition());
+        return at < faultFreeUntil && !UNRECORDED.contains(planned) ? Condition.NO_FAULT : planned;
     }
 
     Optional<Condition> of(String lock) {

@@ -56,7 +56,7 @@ public record Failure(Check check, CheckResult result, ConditionLog trials) {
     }
 
     private Condition conditionOf(Evidence evidence) {
-        return trials.of(evidence.lock().name()).orElse(check.condition());
+        return trials.causeOf(evidence, check);
     }
 
     /**

@@ -265,6 +265,7 @@ public final class TckRun {
         boolean unsafe = !ending.history().violations().isEmpty();
         long millis = (System.nanoTime() - from) / 1_000_000;
         ctx.cells().forEach(report::add);
+        ctx.conditions().setFaultFreeUntil(ctx.history().faultFreeUntil());
         ctx.conditions().recordUnclaimed(check, ending.history());
         report.add(check, ctx.conditions());
         report.add(check, ctx.events().all(ending.history()), unsafe || (failure != null && !isSkip(failure)));

@@ -83,7 +83,7 @@ class BugReportTest {
                 Set.of(Property.EXCLUSION),
                 false,
                 new CheckHistory(Fencing.NONE, leases, List.of(), List.of()));
-        assertThat(bug(result, EVENTS).toString()).contains("evidence: two holders: B was granted tck-a-88 ");
+        assertThat(bug(result, EVENTS).toString()).contains("left when B was granted tck-a-88 ");
     }
 
     @Test

@@ -13,6 +13,7 @@ import dev.holdfast.lock.tck.internal.history.LeaseRecord;
 import dev.holdfast.lock.tck.internal.history.LockId;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
 
@@ -70,6 +71,7 @@ final class Reports {
                         0,
                         10 * MILLI,
                         50 * MILLI,
+                        Map.of(),
                         new LeaseRecord.End(60 * MILLI, "lost: EXPIRED")),
                 LeaseRecord.of(LockId.of(LOCK), "B", "b", OptionalLong.of(8), 20 * MILLI, 30 * MILLI, 110 * MILLI));
         CheckHistory history = new CheckHistory(Fencing.ORDERED, leases, List.of(), List.of());
