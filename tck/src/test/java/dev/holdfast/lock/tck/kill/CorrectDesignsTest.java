@@ -85,6 +85,59 @@ class CorrectDesignsTest {
                 });
     }
 
+    @Test
+    void lockThatReadsBeforeItWritesPassesOnASlowNetworkWithALongLease() {
+        BackendInterceptor twoRoundTrips = new BackendInterceptor() {
+            @Override
+            AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                    throws BackendException, InterruptedException {
+                inspect(client, attempt.name(), deadline);
+                return super.acquire(client, attempt, deadline);
+            }
+
+            @Override
+            HoldState renew(Held held, Duration lease, long deadline) throws BackendException, InterruptedException {
+                check(held, deadline);
+                return super.renew(held, lease, deadline);
+            }
+        };
+        for (int seconds : new int[] {6, 30}) {
+            Harness harness = new MemoryHarness(true, true, twoRoundTrips::around) {
+                @Override
+                public Duration lease() {
+                    return Duration.ofSeconds(seconds);
+                }
+            };
+            assertPassed(
+                    DirectRun.of(harness, Catalog.all(Profile.QUICK), "(L3|P2)_.*|N5_releaseDuring.*", reports), 6);
+        }
+    }
+
+    @Test
+    void serverThatIsLateToExpireAnUnwatchedLockPassesL8() {
+        // The waiter's lock has the default lease, and the unwatched one the short lease.
+        assertPassed(
+                run(
+                        LeaseSaboteurs.leased(lease -> lease.toSeconds() == 1 ? lease.plusSeconds(35) : lease),
+                        "L8_dead.*"),
+                1);
+    }
+
+    @Test
+    void slowServerDoesNotFailTheCheckOfManyLeases() {
+        for (int millis : new int[] {60, 400, 1500}) {
+            BackendInterceptor slow = new BackendInterceptor() {
+                @Override
+                AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                        throws BackendException, InterruptedException {
+                    sleep(client.time, Duration.ofMillis(millis));
+                    return super.acquire(client, attempt, deadline);
+                }
+            };
+            assertPassed(run(slow, "L1_eachOf.*"), millis < 100 ? 1 : 0);
+        }
+    }
+
     /** A connection pool that starts with one connection, and opens further ones on demand, one at a time. */
     private static final class LazyPool {
         private static final long CONNECT_NANOS = Duration.ofMillis(1500).toNanos();

@@ -8,6 +8,8 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Random;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
@@ -16,7 +18,7 @@ import java.util.function.UnaryOperator;
 final class LeaseSaboteurs {
     private LeaseSaboteurs() {}
 
-    private static BackendInterceptor leased(UnaryOperator<Duration> atServer) {
+    static BackendInterceptor leased(UnaryOperator<Duration> atServer) {
         return new BackendInterceptor() {
             @Override
             AcquireAttempt attempt(AcquireAttempt attempt) {
@@ -35,8 +37,65 @@ final class LeaseSaboteurs {
         };
     }
 
+    /** Has one timer for the leases of a partition that end in the same second, which the first of them sets. */
+    static final class BatchedExpiry extends BackendInterceptor {
+        private final Map<List<Long>, Long> timers = new ConcurrentHashMap<>();
+        private final Map<String, Long> partitions = new ConcurrentHashMap<>();
+        private final Random random = new Random(1);
+
+        private long timer(Held held) {
+            long end = held.since + held.attempt.lease().toNanos();
+            long partition = partitions.computeIfAbsent(held.attempt.name(), name -> random.nextLong(271));
+            return timers.computeIfAbsent(List.of(partition, end / 1_000_000_000), batch -> end);
+        }
+
+        @Override
+        OptionalLong token(Held held) {
+            long unused = timer(held);
+            return super.token(held);
+        }
+
+        @Override
+        AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                throws BackendException, InterruptedException {
+            Held held = current.get(client.namespace + "/" + attempt.name());
+            long now = client.time.nanoTime();
+            boolean early = held != null
+                    && held.renewals() == 0
+                    && now - timer(held) >= 0
+                    && now - held.since < held.attempt.lease().toNanos();
+            return early ? steal(client, attempt, deadline) : super.acquire(client, attempt, deadline);
+        }
+    }
+
+    /** Has no clock: a client takes an unreleased lock only after it has seen the same version for one lease. */
+    static final class WatchedExpiry extends BackendInterceptor {
+        private record Sighting(Client client, Held held, int version) {}
+
+        private final Map<Sighting, Long> firstSeen = new ConcurrentHashMap<>();
+
+        @Override
+        AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                throws BackendException, InterruptedException {
+            Held held = current.get(client.namespace + "/" + attempt.name());
+            if (held != null) {
+                long now = client.time.nanoTime();
+                long since = firstSeen.computeIfAbsent(new Sighting(client, held, held.renewals()), seen -> now);
+                if (now - since < held.attempt.lease().toNanos()) {
+                    return new AcquireResult.Busy(Duration.ofMillis(50));
+                }
+            }
+            return super.acquire(client, attempt, deadline);
+        }
+    }
+
     static List<Saboteur> all() {
         return List.of(
+                Saboteur.of(
+                        "expires leases in batches",
+                        BatchedExpiry::new,
+                        "many leases began",
+                        "L1_eachOfManyLeasesIsKept"),
                 Saboteur.of(
                         "never expires a lease",
                         () -> leased(lease -> lease.plusHours(10)),

@@ -9,6 +9,7 @@ final class UnsafeDefects {
     private static final Set<String> TWO_HOLDERS = Set.of(
             "drops the days of a renewed lease",
             "counts a lease from the first request of a waiter",
+            "expires leases in batches",
             "grants every request",
             "checks and acquires in two steps",
             "hands a lock over in two steps",

@@ -16,6 +16,7 @@ import dev.holdfast.lock.tck.MemoryHarness;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Failure;
@@ -85,6 +86,50 @@ class VerdictTest {
         assertThat(ConsoleSummary.of(report))
                 .startsWith("Mutual exclusion:    FAILED")
                 .contains("[SAFETY, mutual exclusion] Failed: Locks with different names");
+    }
+
+    @Test
+    void expiryInBatchesIsUnsafeWithoutAFault() {
+        Report report = run(new LeaseSaboteurs.BatchedExpiry(), "L1_.*");
+        assertThat(ConsoleSummary.of(report))
+                .contains("Unsafe even if nothing fails.", "Failed: Each of many concurrent leases")
+                .contains("evidence: two holders: A had at least 100.000 ms of its lease left when B was granted");
+    }
+
+    @Test
+    void lockThatExpiresOnlyWhileARivalWatchesFailsL8() {
+        assertThat(run(new LeaseSaboteurs.WatchedExpiry(), "L8_dead.*").failures())
+                .singleElement()
+                .satisfies(failure -> {
+                    assertThat(failure.result().detail())
+                            .startsWith("L8 is broken")
+                            .contains("new clients without a wait");
+                    assertThat(failure.category()).isEqualTo(Category.LIVENESS);
+                });
+    }
+
+    @Test
+    void overlapBeforeAStaleUnlockIsBlamedOnThePrecedingPartition() {
+        Report report = run(LeaseSaboteurs.leased(lease -> lease.dividedBy(2)), "L9_lateRelease.*");
+        assertThat(report.byCondition().sentence()).isEqualTo("Unsafe if a client is partitioned.");
+        assertThat(ConsoleSummary.of(report)).contains("condition: client partition");
+    }
+
+    @Test
+    void overlapBeforeTheFirstFaultIsBlamedOnNoFault() {
+        Report report = run(
+                new BackendInterceptor() {
+                    @Override
+                    AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                            throws BackendException, InterruptedException {
+                        return steal(client, attempt, deadline);
+                    }
+                },
+                "W2_waitsEndInTimeAlthoughServersFallSilent");
+        assertThat(report.failures()).singleElement().satisfies(failure -> {
+            assertThat(failure.check().condition()).isNotEqualTo(Condition.NO_FAULT);
+            assertThat(failure.condition()).isEqualTo(Condition.NO_FAULT);
+        });
     }
 
     @Test

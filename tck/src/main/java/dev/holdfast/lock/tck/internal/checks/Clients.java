@@ -5,13 +5,24 @@ import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 
 /** Opens clients for checks that use many of them at once, which can slow down the servers and the test JVM. */
 final class Clients {
     /** An operation timeout for clients whose speed is not under test. */
     static final String LONG_TIMEOUT = "operation-timeout=5s";
 
+    /** Lets an operation of four round trips end within a timeout of 2 s, which does not grow with the lease. */
+    private static final Duration MAX_LATENCY = Duration.ofMillis(200);
+
     private Clients() {}
+
+    /** Returns the one-way latency of a client on a slow network. */
+    static Duration latency(CheckContext ctx) {
+        return Collections.min(List.of(ctx.lease().dividedBy(10), MAX_LATENCY));
+    }
 
     /**
      * Returns whether a client may have another owner ID for each lease length. If a library fixes the lease per

@@ -226,12 +226,15 @@ public interface CrossProcessChecks {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
+        String unwatched = ctx.newLockName();
+        Processes.assertAcquires(ctx, process, unwatched, Duration.ZERO);
         TakerProcess.Grant before = Processes.assertAcquires(ctx, process, x, Duration.ZERO);
         ctx.sleep(ctx.lease().dividedBy(2));
         process.kill();
         ctx.events().add("P", Event.Kind.ENDED, "is killed");
         Lease next = a.assertAcquiresWithin(
                 ctx.serverExpiry().plus(ctx.handoffLimit()), ctx.request(x), "its holder was killed");
+        LeaseProbe.assertFreeForNewClient(ctx, unwatched);
         if (ctx.effective().fencing().compareTo(Fencing.ORDERED) >= 0) {
             assertTrue(
                     next.token() > before.token().orElseThrow(),

@@ -244,6 +244,8 @@ public interface LeaseChecks {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
+        String unwatched = ctx.newLockName();
+        a.assertAcquires(ctx.request(unwatched));
         Lease held = a.assertAcquires(
                 useDefaultLease && ctx.effective().hold() != HoldModel.SESSION ? LockRequest.of(x) : ctx.request(x));
         Duration bound = useDefaultLease ? ctx.effective().orphanBound() : ctx.serverExpiry();
@@ -251,6 +253,7 @@ public interface LeaseChecks {
         a.partition();
         b.assertAcquiresWithin(
                 bound.plus(ctx.handoffLimit()), ctx.request(x), "its holder died longer than " + bound + " ago");
+        LeaseProbe.assertFreeForNewClient(ctx, unwatched);
     }
 
     @Test

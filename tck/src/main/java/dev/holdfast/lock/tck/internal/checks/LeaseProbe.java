@@ -8,6 +8,7 @@ import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.fixture.Violation;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -64,6 +65,36 @@ final class LeaseProbe {
         while (held.isHeld()) {
             assertExcludes(ctx, modes, held, rival, fault);
             ctx.sleep(held.remaining().dividedBy(2).plus(MIN_INTERVAL));
+        }
+    }
+
+    /**
+     * Asserts that a caller without a wait gets a lock whose dead holder's lease is due to have expired. A slow server
+     * may expire the lease late, so the attempt is repeated, each time by a client that has never seen the lock.
+     */
+    static void assertFreeForNewClient(CheckContext ctx, String name) throws Exception {
+        Duration limit = ctx.serverExpiry().plus(ctx.harness().recovery()).plus(ctx.livenessAllowance());
+        long from = ctx.now();
+        while (true) {
+            boolean last = ctx.since(from).compareTo(limit.plus(ctx.clock().stalls(from, ctx.now()))) > 0;
+            TestClient client = Clients.connected(ctx, Clients.LONG_TIMEOUT);
+            try {
+                if (client.tryAcquire(ctx.request(name)).isPresent()) {
+                    return;
+                }
+            } catch (LockUnavailableException e) {
+                if (last) {
+                    throw e;
+                }
+            }
+            if (last) {
+                throw Violation.noProgress(
+                        "new clients without a wait still find %s busy %s after its dead holder's lease has ended;"
+                                + " a lock must expire even if no client watches it",
+                        name, Describe.duration(ctx.since(from)));
+            }
+            client.close();
+            ctx.sleep(ctx.since(from).plus(CheckContext.SHORT_WAIT).dividedBy(2));
         }
     }
 }

@@ -3,8 +3,10 @@ package dev.holdfast.lock.tck.internal.checks;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
+import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
@@ -13,6 +15,7 @@ import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
 import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.catalog.Title;
@@ -22,9 +25,12 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -64,6 +70,57 @@ public interface LeaseTimingChecks {
         scenarios.await();
     }
 
+    /**
+     * Detects a server that expires leases in batches, at the time of the earliest. A slow machine contests fewer leases
+     * in each round, and cannot fail the check. The check is exclusive because its load could delay other checks.
+     */
+    @Test
+    @Rule({"L1", "E1"})
+    @Title("Each of many concurrent leases is kept in full")
+    @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
+    @Exclusive
+    default void required_L1_eachOfManyLeasesIsKept(CheckContext ctx) throws Exception {
+        ctx.assumeApplicable(ctx.effective().hold() == HoldModel.LEASE, "the servers do not expire single leases");
+        TestClient holder = Clients.connected(ctx, Clients.LONG_TIMEOUT);
+        TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
+        AtomicInteger contested = new AtomicInteger();
+        Scenarios scenarios = new Scenarios(ctx);
+        for (int round = 0; round < 3 && contested.get() < 120; round++) {
+            for (int thread = 0; thread < 4; thread++) {
+                scenarios.start("a series of leases", () -> contestSeries(ctx, holder, rival, contested));
+            }
+            scenarios.await();
+        }
+        ctx.log(contested + " leases were contested before their end");
+        ctx.assumeApplicable(contested.get() > 0, "the servers were too slow to contest a lease before its end");
+    }
+
+    /** Starts fixed leases 15 ms apart, and then lets the rival request each lock shortly before its lease ends. */
+    private static void contestSeries(CheckContext ctx, TestClient holder, TestClient rival, AtomicInteger contested)
+            throws InterruptedException {
+        Duration margin = Collections.min(List.of(ctx.lease().dividedBy(10), Duration.ofMillis(200)));
+        Duration window = ctx.lease().minus(margin.multipliedBy(2));
+        List<Lease> leases = new ArrayList<>();
+        long from = ctx.now();
+        for (int i = 1; i <= 50 && ctx.since(from).compareTo(window) < 0; i++) {
+            try {
+                holder.tryAcquire(LockRequest.of(ctx.newLockName()).fixedLease(ctx.lease()))
+                        .ifPresent(leases::add);
+            } catch (LockUnavailableException e) {
+                // Other checks judge availability.
+            }
+            ctx.sleep(Duration.ofMillis(15L * i).minus(ctx.since(from)));
+        }
+        for (Lease held : leases) {
+            ctx.sleep(held.remaining().minus(margin));
+            // A rival that has fallen behind skips leases, or all its later responses would come too late.
+            if (held.remaining().compareTo(margin.dividedBy(2)) > 0) {
+                LeaseProbe.assertExcludes(ctx, held, rival, "many leases began a few milliseconds apart");
+                contested.addAndGet(held.isHeld() ? 1 : 0);
+            }
+        }
+    }
+
     /** Also detects a timestamp between two requests of one operation, which the holder's view alone cannot show. */
     @Test
     @Rule({"P2", "L3", "E1"})
@@ -71,7 +128,7 @@ public interface LeaseTimingChecks {
     @Under(Condition.SLOW_NETWORK)
     default void required_P2_distantHolderEndsBeforeANearRivalIsGranted(CheckContext ctx) throws Exception {
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
-        Duration oneWay = ctx.lease().dividedBy(10);
+        Duration oneWay = Clients.latency(ctx);
         String fault = "the holder has " + Describe.duration(oneWay) + " of one-way latency";
         Scenarios scenarios = new Scenarios(ctx);
         for (Start start : List.of(Start.ACQUIRE, Start.RENEWAL, Start.HANDOFF)) {
@@ -95,7 +152,7 @@ public interface LeaseTimingChecks {
         Lease lease = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
         ctx.assumeApplicable(granted.get() != null, "the backend queues even the request for a free lock");
         Hold hold = Objects.requireNonNull(granted.get());
-        Duration oneWay = ctx.lease().dividedBy(10);
+        Duration oneWay = Clients.latency(ctx);
         a.addLatency(oneWay);
         long timeout = Duration.ofSeconds(5).toNanos();
         assertTimestampPrecedesRoundTrip(ctx, "Hold.check", oneWay, () -> hold.check(ctx.now() + timeout));

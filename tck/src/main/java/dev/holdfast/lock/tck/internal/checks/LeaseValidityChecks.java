@@ -106,7 +106,7 @@ public interface LeaseValidityChecks {
     @Under(Condition.SLOW_NETWORK)
     default void required_L3_promiseCountsFromBeforeTheRequest(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
-        Duration oneWay = ctx.lease().dividedBy(10);
+        Duration oneWay = Clients.latency(ctx);
         a.addLatency(oneWay);
         long requestedAt = ctx.now();
         Lease held = a.acquire(ctx.request(ctx.newLockName()));
@@ -131,7 +131,7 @@ public interface LeaseValidityChecks {
     default void required_L3_renewedPromiseCountsFromBeforeTheRenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
-        Duration oneWay = ctx.lease().dividedBy(10);
+        Duration oneWay = Clients.latency(ctx);
         a.addLatency(oneWay);
         long from = ctx.now();
         Duration limit = validity(held.duration())
