@@ -8,15 +8,23 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A lock under test, which is one column of the table.
+ * A lock under test, which is one row of the table.
  *
  * @param name the argument that selects the lock, and the name of its report
  * @param artifact the start of the name of the jar that gives the library's version
+ * @param server the container, or null for Hazelcast, whose member runs in the TCK's JVM
  * @param adapter the name of the adapter's class
  */
-record Subject(String name, String title, String artifact, Server server, String adapter, List<String> arguments) {
+record Subject(
+        String name,
+        String title,
+        String artifact,
+        @Nullable Server server,
+        String adapter,
+        List<String> arguments) {
     /** Outlasts a restart of ZooKeeper. */
     static final Duration SESSION = Duration.ofSeconds(6);
 
@@ -68,13 +76,14 @@ record Subject(String name, String title, String artifact, Server server, String
                     "POSTGRESQL"),
             holdfast("holdfast-postgresql", Server.POSTGRESQL),
             of("curator", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
-            holdfast("holdfast-zookeeper", Server.ZOOKEEPER));
+            holdfast("holdfast-zookeeper", Server.ZOOKEEPER),
+            of("hazelcast", "Hazelcast `IMap`", "hazelcast", null, HazelcastAdapter.class));
 
     private static Subject of(
             String name,
             String title,
             String artifact,
-            Server server,
+            @Nullable Server server,
             Class<? extends LockAdapter> adapter,
             String... arguments) {
         return new Subject(name, title, artifact, server, adapter.getName(), List.of(arguments));
@@ -115,13 +124,13 @@ record Subject(String name, String title, String artifact, Server server, String
     public static void main(String[] args) {
         Subject subject = named(args[0]);
         int exitCode = 0;
-        try (Node node = subject.server.start()) {
+        try (Node node = subject.server == null ? null : subject.server.start()) {
             AdapterTck tck = AdapterTck.of(
-                            subject.name,
-                            node.address(),
-                            Class.forName(subject.adapter).asSubclass(LockAdapter.class),
-                            subject.arguments.toArray(String[]::new))
-                    .node(node);
+                    subject.name,
+                    node == null ? HazelcastAdapter.address(HazelcastAdapter.startMember()) : node.address(),
+                    Class.forName(subject.adapter).asSubclass(LockAdapter.class),
+                    subject.arguments.toArray(String[]::new));
+            tck = node == null ? tck : tck.node(node);
             System.out.println((subject.server == Server.ZOOKEEPER ? tck.session(SESSION) : tck).verify());
         } catch (AssertionError verdict) {
             System.out.println(verdict.getMessage());

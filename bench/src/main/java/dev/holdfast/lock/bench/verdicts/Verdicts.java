@@ -40,16 +40,16 @@ public final class Verdicts {
             return;
         }
         boolean reported = runAll(subjects, parallel);
-        List<VerdictTable.Column> columns = new ArrayList<>();
+        List<VerdictTable.Row> rows = new ArrayList<>();
         for (Subject subject : Subject.ALL) {
             Path report = report(subject, TARGET);
             if (Files.exists(report)) {
-                columns.add(VerdictTable.Column.of(subject, Files.readString(report)));
+                rows.add(VerdictTable.Row.of(subject, Files.readString(report)));
             }
         }
-        VerdictTable table = new VerdictTable(columns);
+        VerdictTable table = new VerdictTable(rows);
         System.out.println("\n" + table + "\nReports: " + REPORTS.resolve("index.html"));
-        if (columns.size() == Subject.ALL.size()) {
+        if (rows.size() == Subject.ALL.size()) {
             Files.writeString(PAGE, table.insertInto(Files.readString(PAGE)));
             System.out.println("Updated " + PAGE);
         }

@@ -19,11 +19,11 @@ class VerdictsIT {
         assertThat(Verdicts.run(subject, target)).isTrue();
 
         String report = Files.readString(Verdicts.report(subject, target));
-        VerdictTable.Column column = VerdictTable.Column.of(subject, report);
+        VerdictTable.Row row = VerdictTable.Row.of(subject, report);
         assertThat(report).contains("request 2 of a release was held back", "UNLINK spring:tck-");
-        assertThat(column.heading()).isEqualTo("Spring Integration 5.5.18");
-        assertThat(column.cells())
-                .containsEntry("delayed request", "**FAILED**")
+        assertThat(row.heading()).isEqualTo("Spring Integration 5.5.18");
+        assertThat(row.cells())
+                .containsEntry("delayed request", "failed")
                 .containsEntry("stale unlock", "passed")
                 // Lettuce keeps its connection after a timeout, so the TCK cannot create this race.
                 .containsEntry("timed-out request", "not tested");
@@ -36,11 +36,20 @@ class VerdictsIT {
         assertThat(Verdicts.run(subject, target)).isTrue();
 
         String report = Files.readString(Verdicts.report(subject, target));
-        VerdictTable.Column column = VerdictTable.Column.of(subject, report);
+        VerdictTable.Row row = VerdictTable.Row.of(subject, report);
         assertThat(report).contains("the late request has freed the lock");
-        assertThat(column.heading()).isEqualTo("Spring Integration (Jedis) 6.2.0");
-        assertThat(column.cells())
-                .containsEntry("timed-out request", "**FAILED**")
-                .containsEntry("delayed request", "passed");
+        assertThat(row.heading()).isEqualTo("Spring Integration (Jedis) 6.2.0");
+        assertThat(row.cells()).containsEntry("timed-out request", "failed").containsEntry("delayed request", "passed");
+    }
+
+    @Test
+    void hazelcastFailsWithoutAFault() throws Exception {
+        Subject subject = Subject.named("hazelcast");
+        Path target = Path.of("target");
+        assertThat(Verdicts.run(subject, target)).isTrue();
+
+        String report = Files.readString(Verdicts.report(subject, target));
+        assertThat(report).contains("Unsafe even if nothing fails.", "many leases began");
+        assertThat(VerdictTable.Row.of(subject, report).server()).isEqualTo("embedded");
     }
 }

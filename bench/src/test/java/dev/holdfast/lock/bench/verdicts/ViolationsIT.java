@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.hazelcast.core.HazelcastInstance;
+import com.hazelcast.map.IMap;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
@@ -20,10 +22,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -108,6 +112,33 @@ class ViolationsIT {
 
     private static String output(Process jvm) {
         return String.join("\n", jvm.inputReader().lines().toList());
+    }
+
+    @Test
+    void hazelcastEndsALeaseWithAnEarlierOneOfItsPartition() throws Exception {
+        HazelcastInstance member = HazelcastAdapter.startMember();
+        resources.push(member::shutdown);
+        IMap<String, String> holder = member.getMap("locks");
+        HazelcastAdapter rival = closeLater(new HazelcastAdapter(HazelcastAdapter.address(member)));
+        List<String> keys = IntStream.iterate(0, i -> i + 1)
+                .mapToObj(i -> name + i)
+                .filter(key -> member.getPartitionService().getPartition(key).getPartitionId() == 0)
+                .limit(8)
+                .toList();
+        Map<String, Long> ends = new LinkedHashMap<>();
+        for (String key : keys) {
+            ends.put(key, System.nanoTime() + MILLISECONDS.toNanos(3000));
+            assertThat(holder.tryLock(key, 0, MILLISECONDS, 3000, MILLISECONDS)).isTrue();
+            Thread.sleep(200);
+        }
+        long earlyBy = 0;
+        for (Map.Entry<String, Long> end : ends.entrySet()) {
+            while (!rival.tryLock(end.getKey(), "rival", LONG)) {
+                Thread.sleep(10);
+            }
+            earlyBy = Math.max(earlyBy, end.getValue() - System.nanoTime());
+        }
+        assertThat(Duration.ofNanos(earlyBy)).isGreaterThan(Duration.ofMillis(300));
     }
 
     private RLock redisson(InetSocketAddress server) {
