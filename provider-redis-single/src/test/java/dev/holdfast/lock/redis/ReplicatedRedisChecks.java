@@ -136,7 +136,7 @@ abstract class ReplicatedRedisChecks<D extends RedisDeployment> {
                 report.append(Files.readString(file));
             }
         }
-        assertThat(report).containsPattern("was granted .* while .* held it.*lagging replica");
+        assertThat(report).containsPattern("lease left when .* was granted .*lagging replica");
     }
 
     @Test

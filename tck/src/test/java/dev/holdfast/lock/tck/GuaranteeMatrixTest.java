@@ -162,7 +162,7 @@ class GuaranteeMatrixTest {
         assertThat(result.outcome()).startsWith("SUCCESSFUL");
         assertThat(result.cell())
                 .contains("\"claimed\": false, \"evidence\": \"witnessed\"")
-                .contains("while A held it")
+                .contains("two holders: A had at least")
                 .contains("\"underDeclared\": false");
     }
 
