@@ -95,7 +95,9 @@ final class LeaseSaboteurs {
                         "expires leases in batches",
                         BatchedExpiry::new,
                         "many leases began",
-                        "L1_eachOfManyLeasesIsKept"),
+                        "L1_eachOfManyLeasesIsKept",
+                        // The saboteur remembers the partition of each name.
+                        "C8_idleNamesCostNoClientMemory"),
                 Saboteur.of(
                         "never expires a lease",
                         () -> leased(lease -> lease.plusHours(10)),
