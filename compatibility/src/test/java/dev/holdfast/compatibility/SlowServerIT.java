@@ -7,6 +7,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.redis.RedisLockProvider;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Wait;
@@ -15,11 +16,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.RedisClient;
 
 /** N3: each renewal takes longer than the operation timeout, for more than a lease. */
 @Tag("full")
@@ -39,6 +42,23 @@ class SlowServerIT {
                 proxy.lag(Duration.ofSeconds(3));
                 assertSurvives(lease);
                 assertThat(proxy.delayedRequests()).isGreaterThan(2);
+                proxy.lag(Duration.ZERO);
+            }
+        }
+    }
+
+    /** With so small a pool, renewals share one pipelined connection. */
+    @Test
+    @Execution(ExecutionMode.CONCURRENT)
+    void leaseSurvivesOnTheApplicationsJedisPool() throws Exception {
+        try (Servers servers = Servers.start("redis");
+                LaggingProxy proxy = new LaggingProxy(servers.nodes().get(0).address(), JOB.name());
+                RedisClient jedis = RedisClient.create("redis://" + proxy.address())) {
+            jedis.getPool().setMaxTotal(2);
+            try (LockClient client = LockClient.open(RedisLockProvider.on(jedis), LockOptions.parse("redis://"));
+                    Lease lease = client.acquire(JOB)) {
+                proxy.lag(Duration.ofSeconds(3));
+                assertSurvives(lease);
                 proxy.lag(Duration.ZERO);
             }
         }

@@ -7,6 +7,7 @@ import dev.holdfast.lock.redis.client.VirtualThreads;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest.State;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
 import dev.holdfast.lock.spi.support.Mutex;
 import java.time.Duration;
 import java.util.List;
@@ -59,6 +60,7 @@ final class PipelineQueue {
     /** Whether the connection takes no new requests, and ends after the last response. */
     private boolean draining;
 
+    private long silenceToleratedUntil;
     private End end = End.FAILED;
     private boolean closed;
 
@@ -70,6 +72,7 @@ final class PipelineQueue {
         this.window = window;
         this.responseTimeout = responseTimeout;
         this.time = time;
+        silenceToleratedUntil = time.nanoTime();
         backgroundWriter = new SerialTask(time, () -> mutex.run(this::write));
         flushAlarm = new Alarm(time, () -> mutex.run(() -> write(true)));
         timeoutAlarm = new Alarm(time, () -> mutex.run(this::checkTimeout));
@@ -319,16 +322,25 @@ final class PipelineQueue {
         }
     }
 
+    /** Suspends the response timeout until the deadline of a request that has more time, such as a repeated renewal. */
+    void tolerateSilenceUntil(long deadline) {
+        mutex.run(() -> silenceToleratedUntil = Deadlines.later(silenceToleratedUntil, deadline));
+    }
+
+    private long timeoutAt(PipelinedRequest request) {
+        return Deadlines.later(request.sentAt + responseTimeout, silenceToleratedUntil);
+    }
+
     private void setTimeoutAlarm() {
         PipelinedRequest oldest = inFlight.oldest();
         if (oldest != null && connection != null) {
-            timeoutAlarm.setAt(oldest.sentAt + responseTimeout);
+            timeoutAlarm.setAt(timeoutAt(oldest));
         }
     }
 
     private void checkTimeout() {
         PipelinedRequest oldest = inFlight.oldest();
-        if (oldest != null && time.nanoTime() - oldest.sentAt >= responseTimeout) {
+        if (oldest != null && Deadlines.hasPassed(time, timeoutAt(oldest))) {
             abort(End.SILENT);
         }
         setTimeoutAlarm();

@@ -64,6 +64,9 @@ final class PooledPipeline {
         if (Deadlines.hasPassed(time, deadline)) {
             return Collections.nCopies(calls.size(), new Outcome(null, RedisErrors.deadlinePassed(source.server())));
         }
+        if (script.hasPriority() && deadline - time.nanoTime() > operationTimeout) {
+            queue.tolerateSilenceUntil(deadline);
+        }
         List<Call> all = new ArrayList<>(calls.size());
         List<PipelinedRequest> requests = new ArrayList<>(calls.size());
         for (byte[][] arguments : calls) {
@@ -136,7 +139,7 @@ final class PooledPipeline {
         boolean reusable = false;
         JedisException cause = null;
         try {
-            // The queue's timer enforces the response timeout. This limit ends the worker after the timer has stopped.
+            // The queue's timer enforces the response timeout. This limit applies if it is suspended or has stopped.
             connection.setReadTimeout(2 * operationTimeout);
             queue.attach(connection);
             do {
