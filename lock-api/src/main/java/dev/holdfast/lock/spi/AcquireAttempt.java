@@ -27,7 +27,7 @@ public interface AcquireAttempt {
     }
 
     /**
-     * Returns whether the client will renew the lease. The first renewal is due a third of the lease after {@link
+     * Returns whether the client will renew the lease. The first renewal is due at most a third of the lease after {@link
      * AcquireResult.Granted#confirmedAt()}, so such a grant may rest on a confirmation that is up to that old. The value
      * can change while the attempt is queued, like {@link #minimumHold()}.
      */

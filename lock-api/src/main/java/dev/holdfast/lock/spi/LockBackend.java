@@ -53,7 +53,7 @@ public interface LockBackend {
 
     /**
      * Returns the time from a confirmation to the next renewal. A lease survives an outage of the remaining time, so a
-     * backend with long failovers can choose less than the default, which is also the maximum.
+     * backend with long failovers can choose less than the default. A longer time counts as the default.
      *
      * @param lease the result of {@link #effectiveLease}
      */

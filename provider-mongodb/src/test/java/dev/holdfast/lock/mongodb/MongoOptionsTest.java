@@ -82,6 +82,12 @@ class MongoOptionsTest {
     }
 
     @Test
+    void aSemicolonDoesNotSplitAPassword() {
+        assertThat(normalized("mongodb://h/?w=1;proxyPassword=a;b=c").option("proxy-password"))
+                .contains("a;b=c");
+    }
+
+    @Test
     void aSessionTokenIsHiddenBeforeTheProviderReadsIt() {
         assertThat(LockOptions.parse("mongodb://h/?authMechanismProperties=AWS_SESSION_TOKEN:hunter2")
                         .toString())

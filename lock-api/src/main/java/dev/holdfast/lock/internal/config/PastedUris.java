@@ -24,6 +24,9 @@ final class PastedUris {
     private static final Pattern R2DBC = Pattern.compile("(?is)r2dbc(?<tls>s)?:(?:pool:|proxy:)*(?<driver>[a-z0-9]+):"
             + "(?://(?:[^@/?]*@)?(?<address>[a-z0-9._-]+(?::[0-9]{1,5})?/[a-z0-9._-]+)(?:\\?[^@]*)?|.*)");
 
+    /** A semicolon in a password stays part of it, because an error would show the rest as an option's name. */
+    private static final Pattern MONGO_SEPARATOR = Pattern.compile("(?i)&|;(?=[a-z-]+=|$)(?<!password=[^&]{0,1000})");
+
     private PastedUris() {}
 
     /**
@@ -75,7 +78,7 @@ final class PastedUris {
                             + " the option, or write &namespace= on all clients at once");
         }
         List<String> pairs = new ArrayList<>();
-        for (String pair : query.split("&|;(?=[A-Za-z-]+=|$)", -1)) {
+        for (String pair : MONGO_SEPARATOR.split(query, -1)) {
             String name = pair.split("=", -1)[0];
             // A repeated requirement or namespace stays an error.
             if (LockOptions.COMMON.stream().noneMatch(common -> Spelling.same(common.name(), name))) {

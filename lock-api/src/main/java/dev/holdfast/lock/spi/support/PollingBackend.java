@@ -13,6 +13,8 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
@@ -56,8 +58,8 @@ public abstract class PollingBackend implements LockBackend {
     private final BoundedExecutor urgent;
 
     /**
-     * Creates a backend. The driver's pool should have no lower limit than twice {@code threads} plus 64, or renewals can
-     * wait behind acquires.
+     * Creates a backend. The driver's pool needs more connections than twice {@code threads}, or renewals can wait behind
+     * acquires.
      *
      * @param pollInterval the longest pause between a client's requests for a busy lock
      * @param threads the maximum number of concurrent acquires, and also of concurrent releases
@@ -132,7 +134,8 @@ public abstract class PollingBackend implements LockBackend {
     @Override
     public final AcquireResult acquire(AcquireAttempt attempt, long deadline)
             throws BackendException, InterruptedException {
-        Duration lease = covering(attempt.lease(), attempt.minimumHold());
+        Duration lease = Duration.ofMillis(
+                Deadlines.ceilMillis(Collections.max(List.of(attempt.lease(), attempt.minimumHold()))));
         Call<OptionalLong> call = timeout -> take(attempt.name(), attempt.id(), lease, timeout);
         long sentAt = time.nanoTime(); // before the request (rule P2)
         OptionalLong token;
@@ -149,11 +152,7 @@ public abstract class PollingBackend implements LockBackend {
                     Duration.ofNanos(ThreadLocalRandom.current().nextLong(interval / 2, interval)));
         }
         Grant grant = new Grant(attempt.name(), attempt.id(), token.getAsLong());
-        return new AcquireResult.Granted(new PolledHold(grant, attempt.minimumHold()), sentAt);
-    }
-
-    private static Duration covering(Duration lease, Duration minimumHold) {
-        return Duration.ofMillis(Math.max(Deadlines.ceilMillis(lease), Deadlines.ceilMillis(minimumHold)));
+        return new AcquireResult.Granted(new PolledHold(grant), sentAt);
     }
 
     @Override
@@ -226,12 +225,10 @@ public abstract class PollingBackend implements LockBackend {
 
     private final class PolledHold implements Hold {
         private final Grant grant;
-        private final Duration minimumHold;
         private final boolean hasToken = observed().effective().fencing() != Fencing.NONE;
 
-        PolledHold(Grant grant, Duration minimumHold) {
+        PolledHold(Grant grant) {
             this.grant = grant;
-            this.minimumHold = minimumHold;
         }
 
         @Override
@@ -241,7 +238,7 @@ public abstract class PollingBackend implements LockBackend {
 
         @Override
         public HoldState renew(Duration lease, long deadline) throws BackendException, InterruptedException {
-            return confirm(deadline, timeout -> extend(grant, covering(lease, minimumHold), timeout));
+            return confirm(deadline, timeout -> extend(grant, lease, timeout));
         }
 
         @Override

@@ -362,8 +362,8 @@ final class Mutants {
                 Mutant.of(
                         "halves the minimum hold time",
                         "internal/engine/state/HeldLock.java",
-                        "time.nanoTime() + attempt.caller().request().minimumHoldNanos();",
-                        "time.nanoTime() + attempt.caller().request().minimumHoldNanos() / 2;",
+                        "grantedAt + attempt.caller().request().minimumHoldNanos();",
+                        "grantedAt + attempt.caller().request().minimumHoldNanos() / 2;",
                         "the next was granted",
                         "L11_nameStaysTakenForItsLeastTime",
                         "L11_minimumHoldIsKeptAfterEarlierLocks",

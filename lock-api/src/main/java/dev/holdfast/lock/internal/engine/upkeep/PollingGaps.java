@@ -12,7 +12,6 @@ import dev.holdfast.lock.spi.support.PollingBackend;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Keeps a client that takes a lock again and again from starving waiters that only poll (rule W14). The client cannot see
@@ -32,21 +31,23 @@ public final class PollingGaps {
     private record Run(long startedAt, long releasedAt) {}
 
     private final boolean onlyPolled;
-    private final AtomicLong interval;
+    private final long statedInterval;
+    private volatile long interval;
     private final Mutex mutex = new Mutex();
     /** In the order of the releases. */
     private final Map<String, Run> runs = new LinkedHashMap<>();
 
     public PollingGaps(LockBackend backend, LockGuarantees effective) {
         this.onlyPolled = effective.waiting() == Waiting.POLLED && effective.fairness() == Fairness.NONE;
-        this.interval = new AtomicLong(
-                Durations.nanos(backend instanceof PollingBackend polling ? polling.pollInterval() : ASSUMED_INTERVAL));
+        this.statedInterval =
+                Durations.nanos(backend instanceof PollingBackend polling ? polling.pollInterval() : ASSUMED_INTERVAL);
+        this.interval = statedInterval;
     }
 
     /** Learns the poll interval of a backend that does not state it. */
     public void recordRetryDelay(long nanos) {
         if (nanos <= MAX_LEARNED_INTERVAL) {
-            interval.accumulateAndGet(nanos, Math::max);
+            interval = Math.max(statedInterval, nanos);
         }
     }
 
@@ -56,7 +57,7 @@ public final class PollingGaps {
         }
         mutex.run(() -> {
             Run earlier = runs.remove(lock.attempt().name());
-            long startedAt = earlier != null && lock.grantedAt() - earlier.releasedAt() < interval.get()
+            long startedAt = earlier != null && lock.grantedAt() - earlier.releasedAt() < interval
                     ? earlier.startedAt()
                     : lock.grantedAt();
             runs.put(lock.attempt().name(), new Run(startedAt, now));
@@ -71,7 +72,7 @@ public final class PollingGaps {
         if (!appliesTo(attempt)) {
             return 0;
         }
-        long gap = interval.get();
+        long gap = interval;
         Run run = mutex.get(() -> runs.get(attempt.name()));
         return run != null && run.releasedAt() - run.startedAt() >= Math.max(MIN_SLICE, MIN_GAPS_PER_SLICE * gap)
                 ? Math.max(0, run.releasedAt() + gap - now)
