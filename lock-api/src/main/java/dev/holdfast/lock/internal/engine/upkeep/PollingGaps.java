@@ -14,7 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Keeps a client that takes a lock again and again from starving waiters that only poll (rule W14). The client cannot see
+ * Keeps a client that takes a lock again and again from starving waiters that only poll (rule W11). The client cannot see
  * those waiters, so after each time slice it leaves the lock free for one poll interval. This class is thread-safe.
  */
 public final class PollingGaps {
