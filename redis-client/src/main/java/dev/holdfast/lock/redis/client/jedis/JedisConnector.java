@@ -106,9 +106,9 @@ public final class JedisConnector implements NodeConnector {
         if (calls.isEmpty()) {
             return List.of();
         }
+        long timeout = Math.max(operationTimeout, deadline - time.nanoTime());
         try {
             // With a connection of its own, a batch that hangs delays no other renewal.
-            long timeout = Math.max(operationTimeout, deadline - time.nanoTime());
             return runPipelined(begin() ? newPipeline(timeout) : sharedPipeline, script, calls, deadline);
         } finally {
             runningScripts.decrementAndGet();

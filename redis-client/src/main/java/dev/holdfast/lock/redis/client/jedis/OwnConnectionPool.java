@@ -149,9 +149,9 @@ public final class OwnConnectionPool implements ConnectionSource {
             retire(connection);
             return;
         }
-        connection.markUsed(time.nanoTime());
         boolean counted = connection.setPermit(false);
         try {
+            connection.markUsed(time.nanoTime());
             idle.addFirst(connection);
         } finally {
             if (counted) {
