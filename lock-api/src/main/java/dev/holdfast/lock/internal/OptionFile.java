@@ -1,5 +1,6 @@
 package dev.holdfast.lock.internal;
 
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -60,7 +61,8 @@ public final class OptionFile {
         }
         // The type is read first, because a writer may delete its pipe after writing.
         boolean pipe = Files.readAttributes(path, BasicFileAttributes.class).isOther();
-        try (InputStream in = Files.newInputStream(path)) {
+        // On JDK 21, the stream's own readNBytes seeks, which fails on a pipe. The wrapper only reads.
+        try (InputStream in = new FilterInputStream(Files.newInputStream(path)) {}) {
             byte[] content = in.readNBytes(limit);
             piped = pipe ? content : null;
             return content;
