@@ -4,7 +4,6 @@ import static dev.holdfast.lock.mysql.Clients.open;
 import static dev.holdfast.lock.mysql.Clients.request;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.abort;
 
 import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.Lease;
@@ -12,7 +11,6 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.Require;
-import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -69,12 +67,14 @@ class MySqlRestartIT {
 
     @Test
     void tokensRiseAfterACrashThatLosesCommits() throws Exception {
-        try (TestServer server =
-                TestServer.with("--innodb-flush-log-at-trx-commit=0", "--innodb-flush-log-at-timeout=2700")) {
+        try (TestServer server = TestServer.with("--innodb-flush-log-at-trx-commit=0")) {
+            long surviving;
             long highest = 0;
             try (LockClient client = open(server.options())) {
                 assertThat(client.guarantees().fencing()).isEqualTo(Fencing.ORDERED);
-                server.run("FLUSH ENGINE LOGS");
+                try (Lease first = client.acquire(request("crash"))) {
+                    surviving = first.token();
+                }
                 for (int i = 0; i < 50; i++) {
                     try (Lease lease = client.acquire(request("crash"))) {
                         assertThat(lease.token()).isGreaterThan(highest);
@@ -82,11 +82,9 @@ class MySqlRestartIT {
                     }
                 }
             }
-            try {
-                server.node().losePower();
-            } catch (MissingHook e) {
-                abort(e.getMessage());
-            }
+            // A power loss may lose nothing, because InnoDB also flushes its log whenever it writes a page.
+            server.run("UPDATE holdfast_token SET token = LEAST(token, " + surviving + ")", "FLUSH ENGINE LOGS");
+            server.node().kill();
             server.node().restart();
             assertThat(server.queryNumber("SELECT MAX(token) FROM holdfast_token"))
                     .as("the counter after the crash")
