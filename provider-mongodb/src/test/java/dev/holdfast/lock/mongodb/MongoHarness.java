@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import org.bson.BsonDocument;
 import org.bson.Document;
 
@@ -113,7 +114,9 @@ final class MongoHarness implements Harness {
     @Override
     public List<Injection> injections(Fault fault) throws Exception {
         if (fault != Fault.FAILOVER || nodes().size() == 1) {
-            return Harness.super.injections(fault);
+            return Harness.super.injections(fault).stream()
+                    .<Injection>map(each -> new OnHealthySet(each, servers))
+                    .toList();
         }
         servers.awaitHealthy();
         Node primary = leader();
@@ -125,6 +128,44 @@ final class MongoHarness implements Harness {
                     servers.awaitHealthy();
                     servers.run(primary, "{replSetFreeze: 0}");
                 }));
+    }
+
+    /**
+     * Waits for all members around a fault. A member responds while it still rolls back or recovers, so the next
+     * fault could otherwise leave one working member of three.
+     */
+    private record OnHealthySet(Injection fault, TestServers servers) implements Injection {
+        @Override
+        public String name() {
+            return fault.name();
+        }
+
+        @Override
+        public void prepare() throws Exception {
+            servers.awaitHealthy();
+            fault.prepare();
+        }
+
+        @Override
+        public void strike(Callable<?> last) throws Exception {
+            fault.strike(last);
+        }
+
+        @Override
+        public boolean hasStruck() throws Exception {
+            return fault.hasStruck();
+        }
+
+        @Override
+        public void heal() throws Exception {
+            fault.heal();
+        }
+
+        @Override
+        public void close() throws Exception {
+            fault.close();
+            servers.awaitHealthy();
+        }
     }
 
     @Override
