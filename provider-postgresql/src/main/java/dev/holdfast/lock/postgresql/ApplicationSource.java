@@ -92,6 +92,11 @@ final class ApplicationSource implements ConnectionSource {
     }
 
     @Override
+    public boolean ownsConnections() {
+        return false;
+    }
+
+    @Override
     public void giveBack(Connection connection, boolean broken) {
         try {
             if (broken) {

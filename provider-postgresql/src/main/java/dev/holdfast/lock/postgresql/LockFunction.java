@@ -26,6 +26,10 @@ final class LockFunction {
 
     private static final String NAME_KEY = "hashtextextended(namespace || '/' || encode(name, 'hex'), 0)";
 
+    /** The condition that a row's lock is free and its first waiter has missed its turn. */
+    static final String STALE_QUEUE =
+            "waiters <> '{}' AND expires_at + interval " + PostgresMaintenance.TURN + " <= clock_timestamp()";
+
     /**
      * Drops the whole queue of a free lock whose first waiter has missed its turn. The function would give each dead
      * waiter a turn of its own. Live waiters of any release join again when they poll.
@@ -34,9 +38,8 @@ final class LockFunction {
             DELETE FROM holdfast_locks WHERE ctid = ANY (ARRAY(
                 SELECT stale.ctid FROM unnest(?::bytea[]) AS batch (lock_name), LATERAL (
                     SELECT ctid FROM holdfast_locks WHERE namespace = ?::text AND name = lock_name
-                        AND CASE WHEN waiters <> '{}' AND expires_at + interval %s <= clock_timestamp()
-                            THEN pg_try_advisory_xact_lock(%s) END
-                    FOR UPDATE SKIP LOCKED) stale))""".formatted(PostgresMaintenance.TURN, NAME_KEY);
+                        AND CASE WHEN %s THEN pg_try_advisory_xact_lock(%s) END
+                    FOR UPDATE SKIP LOCKED) stale))""".formatted(STALE_QUEUE, NAME_KEY);
 
     /** The operations with which the function would drop only the waiters whose own turns have passed. */
     private static final Set<String> QUEUE_OPERATIONS = Set.of("try", "acquire", "leave");
@@ -100,6 +103,7 @@ final class LockFunction {
      * The arguments of one call of a function, which documents them.
      *
      * @param shared whether the function is that of shared locks
+     * @param lease for a holder's release, the lease that ends
      */
     record Operation(
             boolean shared,
@@ -112,7 +116,12 @@ final class LockFunction {
             return type.equals(RENEW);
         }
 
-        private byte[] nameBytes() {
+        /** Returns whether this release has no hold behind it: an operator's, or the cleanup of an unknown outcome. */
+        boolean isRevocation() {
+            return type.equals("release") && argument == null;
+        }
+
+        byte[] nameBytes() {
             return name.getBytes(StandardCharsets.UTF_8);
         }
     }
@@ -171,6 +180,14 @@ final class LockFunction {
     /** Returns one result per operation, in the same order. */
     List<Result> applyAll(PostgresSession session, List<Operation> operations, boolean skipBlocked)
             throws SQLException {
+        if (operations.size() == 1
+                && !skipBlocked
+                && !settings.assumes(PostgresSettings.Assumption.LOSSLESS_FAILOVER)) {
+            Long value = SingleStatement.apply(session, operations.get(0), settings.namespace(), monitor.snapshot());
+            if (value != null) {
+                return List.of(new Result(Result.Status.APPLIED, value, 0));
+            }
+        }
         String waiting = operations.get(0).isRenewal() ? applySkippingRows : applyWaiting;
         return runInNameOrder(session, operations, skipBlocked ? applySkippingAll : waiting);
     }

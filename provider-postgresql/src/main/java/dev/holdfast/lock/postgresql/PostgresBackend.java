@@ -123,7 +123,7 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
 
     private AcquireResult.Granted granted(AcquireAttempt attempt, long token, long group, long sentAt) {
         return new AcquireResult.Granted(
-                new PostgresHold(table, time, attempt.name(), attempt.id(), token, group), sentAt);
+                new PostgresHold(table, time, attempt.name(), attempt.id(), attempt.lease(), token, group), sentAt);
     }
 
     @Override

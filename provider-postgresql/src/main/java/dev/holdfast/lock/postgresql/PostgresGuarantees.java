@@ -148,8 +148,9 @@ final class PostgresGuarantees {
                     + (unsafeSetting.isEmpty() ? "" : ", although " + unsafeSetting + " is off"));
         }
         if (unsafeSetting.isEmpty()) {
-            reasons.add("fsync is on, and lock transactions override synchronous_commit=off: locks and tokens survive a"
-                    + " restart and a power loss");
+            reasons.add(
+                    "fsync is on, and grants and renewals override synchronous_commit=off: locks and tokens survive a"
+                            + " restart and a power loss");
         } else if (!assumedDurable) {
             claims.without(Property.EXCLUSION, Fault.POWER_LOSS).without(Property.TOKEN_ORDER, Fault.POWER_LOSS);
             reasons.add(unsafeSetting + " is off: a power loss can lose locks and tokens; turn it on, or set"

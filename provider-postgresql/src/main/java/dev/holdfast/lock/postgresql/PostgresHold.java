@@ -14,7 +14,14 @@ import java.util.OptionalLong;
  *
  * @param group the token that identifies a reader's group, or 0 for an exclusive lock
  */
-record PostgresHold(PostgresLockTable table, TimeSource time, String name, String owner, long fencingToken, long group)
+record PostgresHold(
+        PostgresLockTable table,
+        TimeSource time,
+        String name,
+        String owner,
+        Duration grantedLease,
+        long fencingToken,
+        long group)
         implements Hold {
 
     @Override
@@ -37,7 +44,7 @@ record PostgresHold(PostgresLockTable table, TimeSource time, String name, Strin
     @Override
     public ReleaseOutcome release(long deadline) throws BackendException, InterruptedException {
         // The group lets the server find a reader's row even after the lock was revoked.
-        return table.apply(operation("release", Duration.ZERO, group), deadline) > 0
+        return table.apply(operation("release", grantedLease, group), deadline) > 0
                 ? ReleaseOutcome.RELEASED
                 : ReleaseOutcome.NOT_HELD;
     }

@@ -23,25 +23,46 @@ import org.postgresql.core.TransactionState;
 /** One use of a borrowed connection. Another thread may abort it; all other methods are for the borrower. */
 final class PostgresSession implements AutoCloseable {
     /**
-     * Changes settings until the end of the transaction, so they work behind a pooler and never leak into a pool.
+     * The settings that all requests need. The parameter of the format says whether they end with the transaction.
      *
      * <ul>
-     *   <li>Overriding {@code synchronous_commit=off} keeps locks across a crash for every role and pool.
      *   <li>A warning is the only sign of a cancelled commit, so warnings must be sent.
      *   <li>The lock function would cache a sequential scan while the table is small, and keep it when the table grows.
      *       Disabling such scans inflates the cost of queries that need one, which would trigger JIT compilation.
      *   <li>The server would plan a prepared statement again for each small batch.
      * </ul>
      */
-    private static final String SETTINGS = """
+    private static final String COMMON_SETTINGS = """
+            set_config('client_min_messages', 'warning', %1$b),
+            set_config('enable_seqscan', 'off', %1$b),
+            set_config('jit', 'off', %1$b),
+            set_config('plan_cache_mode', 'force_generic_plan', %1$b),
+            set_config('lock_timeout', '250ms', %1$b)""";
+
+    /** The connection's own search path, which {@link #SESSION_SETTINGS} saves for later probes. */
+    private static final String ORIGINAL_PATH =
+            "coalesce(nullif(current_setting('holdfast.search_path', true), ''), current_setting('search_path'))";
+
+    /** The level at which a commit survives a crash, also for a role or pool with {@code synchronous_commit=off}. */
+    static final String DURABLE_COMMIT = "replace(current_setting('synchronous_commit'), 'off', 'local')";
+
+    /** Changes settings until the end of the transaction, so they work behind a pooler and never leak into a pool. */
+    private static final String TRANSACTION_SETTINGS =
+            """
             SELECT concat(
-                set_config('search_path', coalesce(quote_ident(nullif(?::text, '')), current_setting('search_path')), true),
-                set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), true),
-                set_config('client_min_messages', 'warning', true),
-                set_config('enable_seqscan', 'off', true),
-                set_config('jit', 'off', true),
-                set_config('plan_cache_mode', 'force_generic_plan', true),
-                set_config('lock_timeout', '250ms', true)) IS NULL""";
+                set_config('search_path', coalesce(quote_ident(nullif(?::text, '')), %s), true),
+                set_config('synchronous_commit', %s, true),
+                %s) IS NULL""".formatted(ORIGINAL_PATH, DURABLE_COMMIT, COMMON_SETTINGS.formatted(true));
+
+    /** Has a transaction of its own, because the isolation level applies only to later ones. */
+    private static final String SESSION_SETTINGS = """
+            BEGIN ISOLATION LEVEL READ COMMITTED;
+            SELECT set_config('holdfast.search_path', %s, false);
+            SELECT set_config('search_path', quote_ident(?::text), false),
+                set_config('default_transaction_isolation', 'read committed', false),
+                %s;
+            COMMIT;
+            """.formatted(ORIGINAL_PATH, COMMON_SETTINGS.formatted(false));
 
     /** How long a cancel request may delay the closing of the socket. */
     private static final long CANCEL_WAIT = Duration.ofMillis(500).toNanos();
@@ -107,14 +128,43 @@ final class PostgresSession implements AutoCloseable {
      */
     <T> List<T> query(String schema, Statements statements, RowReader<T> reader) throws SQLException {
         try {
-            return send(schema, statements, reader);
+            return send(
+                    "BEGIN ISOLATION LEVEL READ COMMITTED;\n" + prepared.question()
+                            + prepared.bind(TRANSACTION_SETTINGS, schema) + ";\n" + statements.sql(prepared)
+                            + ";\nCOMMIT",
+                    reader);
         } catch (SQLException e) {
-            boolean repeat = prepared.failed(e);
-            recover(e);
-            if (repeat && !broken) {
-                return query(schema, statements, reader);
-            }
-            throw e;
+            rethrowUnlessRepeatable(e);
+            return query(schema, statements, reader);
+        }
+    }
+
+    /**
+     * Runs one prepared statement without a transaction block, under settings that last for the session. Sends nothing
+     * if the application or a pooler could pass that session on.
+     *
+     * @return the statement's first value, or null if the statement has not run
+     */
+    @Nullable
+    Long queryAlone(String schema, String sql, Object... parameters) throws SQLException {
+        if (!source.ownsConnections() || !prepared.hasOwnSession()) {
+            return null;
+        }
+        try {
+            String setUp = prepared.switchSchema(schema) ? SqlLiterals.bind(SESSION_SETTINGS, schema) : "";
+            return send(setUp + prepared.bind(sql, parameters), row -> row.getObject(1, Long.class))
+                    .get(0);
+        } catch (SQLException e) {
+            rethrowUnlessRepeatable(e);
+            return null;
+        }
+    }
+
+    private void rethrowUnlessRepeatable(SQLException failure) throws SQLException {
+        boolean repeatable = prepared.failed(failure);
+        recover(failure);
+        if (!repeatable || broken) {
+            throw failure;
         }
     }
 
@@ -123,10 +173,7 @@ final class PostgresSession implements AutoCloseable {
         return query(schema, unused -> SqlLiterals.bind(sql, parameters), reader);
     }
 
-    private <T> List<T> send(String schema, Statements statements, RowReader<T> reader) throws SQLException {
-        String question = prepared.question();
-        String text = "BEGIN ISOLATION LEVEL READ COMMITTED;\n" + question + prepared.bind(SETTINGS, schema) + ";\n"
-                + statements.sql(prepared) + ";\nCOMMIT";
+    private <T> List<T> send(String text, RowReader<T> reader) throws SQLException {
         Query message = driver.getQueryExecutor().wrap(List.of(new NativeQuery(text, SqlCommand.BLANK)));
         try (Statement statement = driver.createStatement()) {
             // The driver has read all results, including that of the commit, when this call returns.
@@ -134,10 +181,10 @@ final class PostgresSession implements AutoCloseable {
                     .unwrap(BaseStatement.class)
                     .executeWithFlags(new CachedQuery(text, message, false), QueryExecutor.QUERY_EXECUTE_AS_SIMPLE);
             PostgresErrors.requireCompleteCommit(statement.getWarnings());
-            ResultSet last = null;
+            ResultSet last = statement.getResultSet();
             while (statement.getMoreResults(Statement.KEEP_CURRENT_RESULT) || statement.getUpdateCount() >= 0) {
                 ResultSet result = statement.getResultSet();
-                if (result != null && last == null && !question.isEmpty()) {
+                if (result != null && last == null && !prepared.question().isEmpty()) {
                     prepared.learn(result);
                 }
                 last = result != null ? result : last;

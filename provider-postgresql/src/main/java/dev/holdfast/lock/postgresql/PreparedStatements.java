@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -47,7 +48,7 @@ final class PreparedStatements {
 
     /** The two commands for one statement. Its name is a hash of its text, so other releases can share a connection. */
     private record Template(String name, String prepare, String execute) {
-        static Template of(String sql) {
+        static Template of(String sql, int parameters) {
             String name = "holdfast_"
                     + UUID.nameUUIDFromBytes(sql.getBytes(StandardCharsets.UTF_8))
                             .toString()
@@ -60,13 +61,17 @@ final class PreparedStatements {
             return new Template(
                     name,
                     "PREPARE " + name + " AS " + body + ";\n",
-                    "EXECUTE " + name + "(" + String.join(", ", arguments) + ")");
+                    "EXECUTE " + name + "("
+                            + String.join(", ", arguments.isEmpty() ? Collections.nCopies(parameters, "?") : arguments)
+                            + ")");
         }
     }
 
     private final int reportedPid;
     private final Set<String> names = new HashSet<>();
     private State state = State.UNKNOWN;
+    /** The schema for which the session's settings were made, or empty. */
+    private String schema = "";
 
     private PreparedStatements(int reportedPid) {
         this.reportedPid = reportedPid;
@@ -81,14 +86,27 @@ final class PreparedStatements {
      * Returns SQL that runs a statement, and prepares it first if necessary. The caller must send that SQL, or call
      * {@link #failed}.
      *
-     * @param sql one of a fixed set of statements, whose parameters have the form {@code ?::type}
+     * @param sql one of a fixed set of statements, whose parameters have the form {@code ?::type}. If
+     *     {@link #hasOwnSession} is true, they may all have the form {@code $n} instead
      */
     String bind(String sql, Object... values) throws SQLException {
         if (state != State.KNOWN) {
             return SqlLiterals.bind(sql, values);
         }
-        Template template = TEMPLATES.computeIfAbsent(sql, Template::of);
+        Template template = TEMPLATES.computeIfAbsent(sql, text -> Template.of(text, values.length));
         return (names.add(template.name) ? template.prepare : "") + SqlLiterals.bind(template.execute, values);
+    }
+
+    /** Returns whether the connection is known to stay with one server session. */
+    boolean hasOwnSession() {
+        return state == State.KNOWN;
+    }
+
+    /** Returns whether the session lacks the settings for a schema. The caller must then send them, or call {@link #failed}. */
+    boolean switchSchema(String next) {
+        boolean changed = !schema.equals(next);
+        schema = next;
+        return changed;
     }
 
     /** Returns a statement whose result {@link #learn} needs, or an empty string if there is nothing to learn. */
@@ -113,6 +131,7 @@ final class PreparedStatements {
         if (state != State.KNOWN) {
             return false;
         }
+        schema = "";
         boolean mismatch = MISMATCHES.contains(String.valueOf(failure.getSQLState()));
         state = mismatch ? State.DISABLED : State.UNKNOWN;
         return mismatch;

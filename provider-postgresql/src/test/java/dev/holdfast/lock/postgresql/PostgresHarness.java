@@ -129,7 +129,7 @@ final class PostgresHarness implements Harness {
             case MEMORY_PRESSURE ->
                 Optional.of("PostgreSQL never evicts rows: a statement without memory fails and rolls back, and a"
                         + " process that the kernel kills causes crash recovery, as in a restart");
-            case POWER_LOSS -> Optional.of("lock transactions wait for the WAL flush before the server responds");
+            case POWER_LOSS -> Optional.of("grants and renewals wait for the WAL flush before the server responds");
             default -> Optional.empty();
         };
     }

@@ -11,9 +11,9 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A proxy that can fall silent just before a COMMIT. It keeps that connection to the server open, as proxies do. */
+/** A proxy that can fall silent just before the end of a request. It keeps that connection to the server open, as proxies do. */
 final class Relay implements AutoCloseable {
-    /** Whether the next COMMIT of a lock request is withheld. The proxy resets this flag when it does so. */
+    /** Whether the end of the next acquire request is withheld. The proxy resets this flag when it does so. */
     final AtomicBoolean withholdsCommit = new AtomicBoolean();
 
     private final ServerSocket listener;
@@ -45,8 +45,11 @@ final class Relay implements AutoCloseable {
         byte[] buffer = new byte[65536];
         for (int length; (length = from.getInputStream().read(buffer)) > 0; ) {
             String text = new String(buffer, 0, length, StandardCharsets.ISO_8859_1);
-            int commit = text.lastIndexOf("\nCOMMIT");
-            if (commit > 0 && text.contains("\"acquire\"") && withholdsCommit.getAndSet(false)) {
+            // A single statement has no COMMIT, and must not start before its last byte arrives.
+            int commit = text.contains("E'acquire'")
+                    ? length - 1
+                    : text.contains("\"acquire\"") ? text.lastIndexOf("\nCOMMIT") : 0;
+            if (commit > 0 && withholdsCommit.getAndSet(false)) {
                 to.getOutputStream().write(buffer, 0, commit);
                 return false;
             }
