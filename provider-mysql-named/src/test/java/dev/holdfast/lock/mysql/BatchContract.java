@@ -179,6 +179,29 @@ abstract class BatchContract {
     }
 
     @Test
+    void freeLockAndItsTokenTakeOneRequest() throws Exception {
+        hold("alone").release(Wait.in(LEASE));
+        link.dropNextReply();
+        var unused = Background.start(() -> hold("alone"));
+        Wait.until("the token is committed without any response", () -> counter("alone") == 102);
+        assertThat(server.isFree("alone")).isFalse();
+        server.killHolder("alone");
+    }
+
+    @Test
+    void serverWithoutRoomForAPreparedStatementStillGrants() throws Exception {
+        server.run("SET GLOBAL max_prepared_stmt_count=0");
+        try {
+            Hold hold = hold("unprepared");
+            assertThat(hold.token()).hasValue(101);
+            hold.release(Wait.in(LEASE));
+            assertThat(server.isFree("unprepared")).isTrue();
+        } finally {
+            server.run("SET GLOBAL max_prepared_stmt_count=DEFAULT");
+        }
+    }
+
+    @Test
     void busyAndRepeatedNamesAreNotGranted() throws Exception {
         try (Connection other = server.admin();
                 Statement statement = other.createStatement()) {
