@@ -1,89 +1,144 @@
 package dev.holdfast.lock.bench;
 
+import java.math.BigDecimal;
 import java.util.List;
 import java.util.Locale;
 
 /**
  * Draws ratios as an SVG bar chart for light and dark pages. Bars start at 1 on a logarithmic axis, so a loss is as
- * visible as a win of the same factor. A thin line shows the range of the rounds.
+ * visible as a win of the same factor. All columns have the same scale.
  */
 final class BarChart {
-    /** One ratio. */
-    record Bar(String label, Series ratio) {}
+    /** One library on one backend, with a ratio for each column. */
+    record Row(String backend, String library, List<Series> ratios) {}
 
-    /** Bars under a common heading. */
-    record Group(String title, List<Bar> bars) {}
+    /** A difference below this factor can reverse in another run. */
+    private static final double NOISE = 1.15;
 
-    private static final int WIDTH = 760;
-    private static final int AXIS = 480;
-    private static final int MAX_LENGTH = 220;
-    private static final int LINE_HEIGHT = 20;
+    private static final int WIDTH = 860;
+    private static final int MARGIN = 14;
+    private static final int LIBRARY_LEFT = 108;
+    private static final int COLUMNS_LEFT = 280;
+    private static final int COLUMN_WIDTH = 290;
+    private static final int PLOT_WIDTH = 220;
+    private static final int TOP = 70;
+    private static final int ROW_HEIGHT = 26;
 
     private static final String STYLE = """
             <style>
-              text { font: 13px system-ui, sans-serif; fill: #1f2328 }
-              .title { font-size: 16px; font-weight: 600 }
-              .group { font-weight: 600 }
+              text { font-size: 13px; font-family: system-ui, sans-serif; fill: #1f2328 }
+              .page { fill: #ffffff }
+              .title { font-size: 16px; font-weight: bold }
+              .heading { font-weight: bold }
+              .note, .tick { font-size: 12px; fill: #59636e }
+              .tick { text-anchor: middle }
               .win { fill: #2563c9 }
               .loss { fill: #d9730d }
-              line { stroke: #1f2328; stroke-width: 1.2 }
+              .tie { fill: #8c959f }
+              .noise { fill: #8c959f; fill-opacity: 0.22 }
+              .grid { stroke: #8c959f; stroke-opacity: 0.35 }
+              .mark { stroke: #1f2328 }
               @media (prefers-color-scheme: dark) {
                 text { fill: #e6edf3 }
+                .page { fill: #0d1117 }
+                .note, .tick { fill: #9198a1 }
                 .win { fill: #5b9bff }
-                line { stroke: #e6edf3 }
+                .mark { stroke: #e6edf3 }
               }
             </style>
             """;
 
     private final StringBuilder out = new StringBuilder();
-    private final double pixelsPerLog;
-    private int y = 24;
+    private final int bottom;
+    // The ends of the axis are the powers of two that enclose all medians.
+    private double lowest = 0.5;
+    private double highest = 2;
 
-    private BarChart(List<Group> groups) {
-        double widest = groups.stream()
-                .flatMap(group -> group.bars.stream())
-                .flatMap(bar -> bar.ratio.rounds().stream())
-                .map(ratio -> Math.abs(Math.log(ratio)))
+    private BarChart(List<Row> rows) {
+        bottom = TOP + rows.size() * ROW_HEIGHT;
+        rows.stream()
+                .flatMap(row -> row.ratios.stream())
+                .map(ratio -> Math.log(ratio.median()) / Math.log(2))
                 .filter(Double::isFinite)
-                .reduce(Math.log(2), Math::max);
-        pixelsPerLog = MAX_LENGTH / widest;
+                .forEach(exponent -> {
+                    lowest = Math.min(lowest, Math.pow(2, Math.floor(exponent)));
+                    highest = Math.max(highest, Math.pow(2, Math.ceil(exponent)));
+                });
     }
 
-    static String svg(String title, List<Group> groups) {
-        BarChart chart = new BarChart(groups);
-        chart.text(10, "title", title);
-        for (Group group : groups) {
-            chart.y += LINE_HEIGHT + 10;
-            chart.text(10, "group", group.title);
-            group.bars.forEach(chart::bar);
+    /** Returns the chart, which has room for two columns. */
+    static String svg(String title, List<String> columns, List<Row> rows, String machine) {
+        BarChart chart = new BarChart(rows);
+        chart.text("title", MARGIN, 28, title);
+        for (int column = 0; column < columns.size(); column++) {
+            chart.axis(column, columns.get(column));
         }
-        return """
-                <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" role="img" aria-label="%s">
-                %s%s</svg>
-                """.formatted(WIDTH, chart.y + 14, WIDTH, escape(title), STYLE, chart.out);
+        for (int i = 0; i < rows.size(); i++) {
+            boolean first = i == 0 || !rows.get(i).backend.equals(rows.get(i - 1).backend);
+            chart.row(rows.get(i), TOP + i * ROW_HEIGHT, first);
+        }
+        chart.text(
+                "note",
+                MARGIN,
+                chart.bottom + 44,
+                "Holdfast is faster to the right of 1×. Differences within the grey band are noise. Thin lines show the range of the rounds.");
+        chart.text("note", MARGIN, chart.bottom + 62, machine);
+        return String.format(Locale.ROOT, """
+                <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" role="img" aria-label="%3$s">
+                %4$s<rect class="page" width="%1$d" height="%2$d"/>
+                %5$s</svg>
+                """, WIDTH, chart.bottom + 76, escape(title), STYLE, chart.out);
     }
 
-    private void bar(Bar bar) {
-        y += LINE_HEIGHT;
-        double median = bar.ratio.median();
-        double end = x(median);
-        text(24, "label", bar.label);
+    private void axis(int column, String heading) {
+        text("heading", x(column, lowest), TOP - 10, heading);
+        rectangle("noise", x(column, 1 / NOISE), x(column, NOISE), TOP, bottom - TOP);
+        for (double tick = lowest; tick <= highest; tick *= 2) {
+            double x = x(column, tick);
+            line(tick == 1 ? "mark" : "grid", x, x, TOP, bottom + 4);
+            text(
+                    "tick",
+                    x,
+                    bottom + 18,
+                    BigDecimal.valueOf(tick).stripTrailingZeros().toPlainString() + "×");
+        }
+        line("mark", x(column, lowest), x(column, highest), bottom, bottom);
+    }
+
+    private void row(Row row, int top, boolean firstOfBackend) {
+        int middle = top + ROW_HEIGHT / 2;
+        if (firstOfBackend) {
+            line("grid", MARGIN, WIDTH - MARGIN, top, top);
+            text("heading", MARGIN, middle + 4, row.backend);
+        }
+        text("library", LIBRARY_LEFT, middle + 4, row.library);
+        for (int column = 0; column < row.ratios.size(); column++) {
+            Series ratio = row.ratios.get(column);
+            double median = ratio.median();
+            String style = median > NOISE ? "win" : median < 1 / NOISE ? "loss" : "tie";
+            rectangle(style, x(column, 1), x(column, median), middle - 7, 14);
+            line("mark", x(column, ratio.min()), x(column, ratio.max()), middle, middle);
+            text("value", x(column, highest) + 8, middle + 4, Series.format(median) + "×");
+        }
+    }
+
+    private double x(int column, double ratio) {
+        double share = Math.log(ratio / lowest) / Math.log(highest / lowest);
+        return COLUMNS_LEFT + column * COLUMN_WIDTH + Math.max(0, Math.min(1, share)) * PLOT_WIDTH;
+    }
+
+    private void rectangle(String style, double from, double to, int top, int height) {
         append(
-                "<rect class=\"%s\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"14\"/>\n",
-                median >= 1 ? "win" : "loss", Math.min(AXIS, end), y - 11, Math.abs(end - AXIS));
-        append("<line x1=\"%d\" x2=\"%d\" y1=\"%d\" y2=\"%d\"/>\n", AXIS, AXIS, y - 14, y + 6);
-        append(
-                "<line x1=\"%.1f\" x2=\"%.1f\" y1=\"%d\" y2=\"%d\"/>\n",
-                x(bar.ratio.min()), x(bar.ratio.max()), y - 4, y - 4);
-        text((int) Math.max(AXIS, x(bar.ratio.max())) + 8, "value", Series.format(median) + "×");
+                "<rect class=\"%s\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"%d\"/>\n",
+                style, Math.min(from, to), top, Math.abs(to - from), height);
     }
 
-    private double x(double ratio) {
-        return AXIS + Math.max(-MAX_LENGTH, Math.min(MAX_LENGTH, Math.log(ratio) * pixelsPerLog));
+    private void line(String style, double x1, double x2, int y1, int y2) {
+        append("<line class=\"%s\" x1=\"%.1f\" x2=\"%.1f\" y1=\"%d\" y2=\"%d\"/>\n", style, x1, x2, y1, y2);
     }
 
-    private void text(int x, String style, String text) {
-        append("<text class=\"%s\" x=\"%d\" y=\"%d\">%s</text>\n", style, x, y, escape(text));
+    private void text(String style, double x, int y, String text) {
+        append("<text class=\"%s\" x=\"%.1f\" y=\"%d\">%s</text>\n", style, x, y, escape(text));
     }
 
     private void append(String format, Object... values) {
@@ -91,8 +146,7 @@ final class BarChart {
     }
 
     private static String escape(String text) {
-        return text.replace("`", "")
-                .replace("&", "&amp;")
+        return text.replace("&", "&amp;")
                 .replace("<", "&lt;")
                 .replace(">", "&gt;")
                 .replace("\"", "&quot;");

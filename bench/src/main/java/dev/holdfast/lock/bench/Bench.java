@@ -20,7 +20,8 @@ public final class Bench {
             BACKEND is %s (each runs in containers), memory, failover (Redis Sentinel and Cluster),
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
-            --only   measures only these workloads: few, few_remote, keys, keys_times_ten, pods, hot, single, group, permits, reads
+            --only   measures only these workloads: few, few_remote, few_slow_disk, keys, keys_times_ten, pods,
+                     pods_slow_disk, hot, single, group, permits, reads
             A complete run updates docs/benchmarks.md; any other run writes to bench/target/results.""";
 
     private static final int ROUNDS = 5;
@@ -162,10 +163,8 @@ public final class Bench {
     private String conditions() {
         return String.format(
                 Locale.ROOT,
-                "Java %d, %d processors shared by servers, clients and the proxy. Cells show the median [range] of %d"
+                "Cells show the median [range] of %d"
                         + " interleaved runs of at least %.2f s. The workload \"keys x10\" ran on %s threads.",
-                Runtime.version().feature(),
-                Runtime.getRuntime().availableProcessors(),
                 ROUNDS,
                 duration.toMillis() / 1e3,
                 Threads.HAS_VIRTUAL ? "virtual" : "platform");

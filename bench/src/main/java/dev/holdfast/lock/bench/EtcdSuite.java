@@ -87,6 +87,11 @@ final class EtcdSuite implements Suite {
     }
 
     @Override
+    public List<Library> libraries() {
+        return List.of(new Library("etcd", "jetcd", "jetcd-core", JETCD));
+    }
+
+    @Override
     public List<Node> nodes() {
         return List.of(Node.of(
                 "etcd",

@@ -53,6 +53,11 @@ final class MongoDbSuite implements Suite {
     }
 
     @Override
+    public List<Library> libraries() {
+        return List.of(new Library("MongoDB", "ShedLock", "shedlock-provider-mongo", SHEDLOCK));
+    }
+
+    @Override
     public List<Node> nodes() {
         return List.of(StandaloneMongo.node("mongod --bind_ip_all --quiet --replSet rs"));
     }

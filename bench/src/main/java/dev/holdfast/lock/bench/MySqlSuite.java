@@ -78,6 +78,13 @@ final class MySqlSuite implements Suite {
     }
 
     @Override
+    public List<Library> libraries() {
+        return List.of(
+                new Library("MySQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK),
+                new Library("MySQL", "Spring Integration", "spring-integration-jdbc", SPRING));
+    }
+
+    @Override
     public List<Node> nodes() {
         return List.of(Node.of("mysql", "mysql:8.4", 3306, MySqlSuite::greets, container -> {
             container.withEnv("MYSQL_ROOT_PASSWORD", "bench");

@@ -35,6 +35,19 @@ final class PostgresSuite implements Suite {
 
     private static final Peer SPRING = new Peer("Spring Integration JDBC", servers -> Peer.springJdbc(pool(servers)));
 
+    /** Delays each flush by 2 ms. As options of a connection, the settings leave the server's configuration alone. */
+    private static final String SLOW_DISK = "-c commit_delay=2000 -c commit_siblings=0";
+
+    /** The advisory lock never flushes. */
+    private static final List<Peer> ON_SLOW_DISK = List.of(
+            Peer.holdfast("Holdfast", Map.of("options", SLOW_DISK)),
+            new Peer(MinimalTokenLocks.NAME, servers -> {
+                PGSimpleDataSource source = source(servers);
+                source.setOptions(SLOW_DISK);
+                return MinimalTokenLocks.postgres(pool(source));
+            }),
+            ADVISORY);
+
     private static PGSimpleDataSource source(LockOptions servers) {
         PGSimpleDataSource source = new PGSimpleDataSource();
         source.setUrl(
@@ -45,8 +58,12 @@ final class PostgresSuite implements Suite {
     }
 
     private static HikariDataSource pool(LockOptions servers) {
+        return pool(source(servers));
+    }
+
+    private static HikariDataSource pool(PGSimpleDataSource source) {
         HikariDataSource pool = new HikariDataSource();
-        pool.setDataSource(source(servers));
+        pool.setDataSource(source);
         pool.setMinimumIdle(1);
         return pool;
     }
@@ -77,6 +94,11 @@ final class PostgresSuite implements Suite {
     }
 
     @Override
+    public List<Peer> slowDiskLocks() {
+        return ON_SLOW_DISK;
+    }
+
+    @Override
     public List<Peer> killedHolders() {
         return List.of(HOLDFAST, SHEDLOCK, ADVISORY);
     }
@@ -84,6 +106,13 @@ final class PostgresSuite implements Suite {
     @Override
     public List<Peer> readWriteLocks() {
         return List.of(HOLDFAST);
+    }
+
+    @Override
+    public List<Library> libraries() {
+        return List.of(
+                new Library("PostgreSQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK),
+                new Library("PostgreSQL", "Spring Integration", "spring-integration-jdbc", SPRING));
     }
 
     @Override

@@ -115,6 +115,14 @@ final class RedisSuite implements Suite {
     }
 
     @Override
+    public List<Library> libraries() {
+        return List.of(
+                new Library("Redis", "Redisson", "redisson", REDISSON),
+                new Library("Redis", "ShedLock", "shedlock-provider-redis-spring", SHEDLOCK),
+                new Library("Redis", "Spring Integration", "spring-integration-redis", SPRING));
+    }
+
+    @Override
     public List<Node> nodes() {
         return List.of(node());
     }

@@ -63,8 +63,21 @@ interface Suite {
         return List.of();
     }
 
+    /** Returns the locks that are measured with a slow flush, if the backend can simulate one. */
+    default List<Peer> slowDiskLocks() {
+        return List.of();
+    }
+
+    /** Returns the published libraries that the chart shows. The benchmark's own locks are not among them. */
+    default List<Library> libraries() {
+        return List.of();
+    }
+
     /** Returns everything that is measured on a workload. */
     default List<Peer> peers(Workload workload) {
+        if (workload.hasSlowDisk()) {
+            return slowDiskLocks();
+        }
         if (workload == Workload.READS) {
             return readWriteLocks();
         }

@@ -8,12 +8,16 @@ enum Workload {
     FEW("few", 4, 4, 1, Names.UNIQUE),
     /** {@link #FEW} with a distant database, so that round trips limit the throughput and CPU time does not. */
     FEW_REMOTE("few remote", 4, 4, 10, Names.UNIQUE),
+    /** {@link #FEW} on a database whose flush takes 2 ms, as on a cloud disk. */
+    FEW_SLOW_DISK("few slow disk", 4, 4, 1, Names.UNIQUE),
     /** A service that locks many different keys across a network. */
     KEYS("keys", 1, 128, 2, Names.UNIQUE),
     /** {@link #KEYS} with ten times the callers, on virtual threads if the JVM has them. */
     KEYS_TIMES_TEN("keys x10", 1, 1280, 2, Names.UNIQUE),
     /** Many instances of a service that contend for one lock. */
     PODS("pods", 16, 1, 1, Names.SHARED),
+    /** {@link #PODS} on a database whose flush takes 2 ms. */
+    PODS_SLOW_DISK("pods slow disk", 16, 1, 1, Names.SHARED),
     /** A few instances whose threads all contend for one lock. */
     HOT("hot", 4, 16, 1, Names.SHARED),
     /** One caller on free locks, without network delay. */
@@ -63,11 +67,15 @@ enum Workload {
         return this == PERMITS ? 32 : 1;
     }
 
+    boolean hasSlowDisk() {
+        return this == FEW_SLOW_DISK || this == PODS_SLOW_DISK;
+    }
+
     int holdMillis() {
         return switch (this) {
             case PERMITS -> 100;
             case READS -> 5;
-            case FEW, FEW_REMOTE -> 2;
+            case FEW, FEW_REMOTE, FEW_SLOW_DISK -> 2;
             default -> names == Names.SHARED ? 1 : 0;
         };
     }

@@ -83,6 +83,11 @@ final class ZooKeeperSuite implements Suite {
     }
 
     @Override
+    public List<Library> libraries() {
+        return List.of(new Library("ZooKeeper", "Curator", "curator-recipes", CURATOR));
+    }
+
+    @Override
     public List<Node> nodes() {
         return List.of(
                 Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper version"), container -> {

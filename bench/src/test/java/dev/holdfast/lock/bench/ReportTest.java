@@ -6,6 +6,7 @@ import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
 import org.w3c.dom.Element;
@@ -13,27 +14,26 @@ import org.w3c.dom.Element;
 /** Tests medians, ratios, the page and the chart. */
 class ReportTest {
     @Test
-    void theChartComparesWithTheFastestOtherLibrary() {
-        Suite suite = new RedisSuite();
+    void theChartHasARowForEachLibraryAndNoneForHandWrittenLocks() {
+        Suite suite = new PostgresSuite();
         Results results = new Results();
-        Map<String, Double> throughput = Map.of("Holdfast", 100.0, "Redisson `RLock`", 20.0, "ShedLock", 125.0);
-        for (Peer peer : suite.peers(Workload.KEYS)) {
-            results.add(peer, Workload.KEYS, Map.of(Metric.THROUGHPUT, throughput.getOrDefault(peer.name(), 1.0)));
+        Map<String, Double> free = Map.of("Holdfast", 100.0, "ShedLock JDBC", 125.0, "Spring Integration JDBC", 50.0);
+        for (Peer peer : suite.peers(Workload.FEW)) {
+            results.add(peer, Workload.FEW, Map.of(Metric.THROUGHPUT, free.getOrDefault(peer.name(), 1.0)));
+            results.add(peer, Workload.PODS, Map.of(Metric.THROUGHPUT, peer.isHoldfast() ? 30.0 : 10.0));
         }
-        assertThat(Report.bar(results, suite, Workload.KEYS))
-                .isEqualTo(new BarChart.Bar("keys: ShedLock", Series.of(0.8)));
+        assertThat(Report.chartRows(results, suite, List.of(Workload.FEW, Workload.PODS)))
+                .extracting(BarChart.Row::ratios)
+                .containsExactly(List.of(Series.of(0.8), Series.of(3)), List.of(Series.of(2), Series.of(3)));
     }
 
     @Test
-    void theChartComparesADatabaseWithALockThatCommitsAToken() {
-        Map<String, Double> throughput = Map.of("Holdfast", 100.0, MinimalTokenLocks.NAME, 125.0);
-        for (Suite suite : List.of(new PostgresSuite(), new MySqlSuite())) {
-            Results results = new Results();
-            for (Peer peer : suite.peers(Workload.FEW)) {
-                results.add(peer, Workload.FEW, Map.of(Metric.THROUGHPUT, throughput.getOrDefault(peer.name(), 500.0)));
+    void eachLibraryOfTheChartIsMeasuredAndHasAVersion() {
+        for (Suite suite : Suite.all()) {
+            for (Library library : suite.libraries()) {
+                assertThat(suite.peers(Workload.FEW)).contains(library.peer());
+                assertThat(library.title()).matches(library.name() + " [0-9.]+");
             }
-            assertThat(Report.bar(results, suite, Workload.FEW))
-                    .isEqualTo(new BarChart.Bar("few: minimal token lock", Series.of(0.8)));
         }
     }
 
@@ -68,20 +68,23 @@ class ReportTest {
     void chartShowsALossAsLargeAsTheSameWin() throws Exception {
         String svg = BarChart.svg(
                 "ratios",
-                List.of(new BarChart.Group(
-                        "a `<lock>` & more",
-                        List.of(
-                                new BarChart.Bar("keys", Series.of(4, 5, 3)),
-                                new BarChart.Bar("hot", Series.of(0.25))))));
+                List.of("free", "contended"),
+                List.of(
+                        new BarChart.Row("Redis", "a <lock> & more", List.of(Series.of(4, 5, 3), Series.of(0.25))),
+                        new BarChart.Row("Redis", "another", List.of(Series.of(1.1), Series.of(0.9)))),
+                "a machine");
         var bars = DocumentBuilderFactory.newInstance()
                 .newDocumentBuilder()
                 .parse(new ByteArrayInputStream(svg.getBytes(StandardCharsets.UTF_8)))
                 .getElementsByTagName("rect");
-        Element win = (Element) bars.item(0);
-        Element loss = (Element) bars.item(1);
-        assertThat(win.getAttribute("class")).isEqualTo("win");
-        assertThat(loss.getAttribute("class")).isEqualTo("loss");
-        assertThat(loss.getAttribute("width")).isEqualTo(win.getAttribute("width"));
+        List<Element> shapes = IntStream.range(0, bars.getLength())
+                .mapToObj(i -> (Element) bars.item(i))
+                .toList();
+        assertThat(shapes)
+                .extracting(shape -> shape.getAttribute("class"))
+                .containsExactly("page", "noise", "noise", "win", "loss", "tie", "tie");
+        assertThat(shapes.get(4).getAttribute("width")).isEqualTo(shapes.get(3).getAttribute("width"));
+        assertThat(svg).contains(">0.5×<", ">1×<", ">4×<").containsOnlyOnce(">Redis<");
         assertThat(svg).contains("prefers-color-scheme: dark").contains(">a &lt;lock&gt; &amp; more<");
     }
 }
