@@ -14,6 +14,7 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
+import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.nodes.Link;
@@ -145,8 +146,8 @@ class PostgresReplicationIT {
         current.set(standby);
         link.cut();
         link.mend();
-        // A connection that has been idle is checked before it is used.
-        time.skip(Duration.ofSeconds(1));
+        // The proxy's sockets may close after cut() returns. An inspection starts no probe.
+        Wait.until("both clients have new connections", () -> canInspect(assuming) && canInspect(unaware));
         assertThat(grant(assuming, "y").token().orElseThrow()).isGreaterThan(lost);
         grant(unaware, "z");
         assertThat(safety(unaware)).isEqualTo(Safety.EFFICIENCY);
@@ -233,6 +234,14 @@ class PostgresReplicationIT {
         Wait.until("the lease has ended", () -> outcome(held).startsWith("Lost"));
         assertThat(grant(backend, "x").token().orElseThrow()).isGreaterThan(CLOCK_TOKEN);
         assertThat(safety(backend)).isEqualTo(Safety.EFFICIENCY);
+    }
+
+    private boolean canInspect(LockBackend backend) throws InterruptedException {
+        try {
+            return ((Inspection) backend).heldLocks(time.inMillis(10_000)).isPresent();
+        } catch (BackendException disconnected) {
+            return false;
+        }
     }
 
     private String outcome(Hold hold) throws InterruptedException {
