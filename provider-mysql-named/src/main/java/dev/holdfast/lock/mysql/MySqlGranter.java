@@ -146,7 +146,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
     private void prepare(MySqlSession session, Duration lease) throws SQLException {
         context.monitor().requireUsable(session);
         session.idleTimeout().beforeRequest(lease);
-        session.locks().prepareIfBusy();
+        session.locks().prepareIfBusy(counter == null || !session.allowsMultipleStatements());
     }
 
     /** Creates the holds for named locks that the session has just taken. */
