@@ -11,10 +11,13 @@ interface ConnectionSource {
     /** Returns a connection for the exclusive use of the caller. May block for longer than the operation timeout. */
     Connection borrow() throws SQLException;
 
-    /** Like {@link #borrow}, for the listener. Where possible, it leaves requests a connection that is already open. */
+    /** Like {@link #borrow}, for long use. Where possible, it leaves requests a connection that is already open. */
     default Connection borrowSpare() throws SQLException {
         return borrow();
     }
+
+    /** Lets the next borrower have an idle connection without the check of 1 ms whether it is still open. */
+    default void skipNextCheck() {}
 
     /** Returns whether only this client uses the connections, so that it may change their settings for good. */
     boolean ownsConnections();

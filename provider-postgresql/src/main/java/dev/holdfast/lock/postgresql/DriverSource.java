@@ -19,9 +19,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import org.postgresql.Driver;
 import org.postgresql.PGConnection;
 import org.postgresql.PGProperty;
@@ -31,13 +31,6 @@ import org.postgresql.core.BaseConnection;
 final class DriverSource implements ConnectionSource {
     private static final int DEFAULT_PORT = 5432;
     private static final long CHECK_AFTER = Duration.ofMillis(100).toNanos();
-    /**
-     * Exceeds a waiter's poll interval, so that the check delays no handoff. The listener notices a restart meanwhile,
-     * and its broken connection closes the idle ones.
-     */
-    private static final long CHECK_AFTER_WHILE_LISTENING =
-            Duration.ofMillis(500).toNanos();
-
     private static final long IDLE_TIMEOUT = Duration.ofSeconds(9).toNanos();
 
     private record Idle(Connection connection, long since) {}
@@ -50,7 +43,7 @@ final class DriverSource implements ConnectionSource {
     /** The most recently used connection is first. */
     private final Deque<Idle> idle = new ConcurrentLinkedDeque<>();
 
-    private volatile @Nullable Connection listener;
+    private final AtomicBoolean skipsCheck = new AtomicBoolean();
     private volatile boolean closed;
 
     private DriverSource(
@@ -124,11 +117,11 @@ final class DriverSource implements ConnectionSource {
 
     @Override
     public Connection borrow() throws SQLException {
-        long checkAfter = listener == null ? CHECK_AFTER : CHECK_AFTER_WHILE_LISTENING;
+        boolean unchecked = skipsCheck.getAndSet(false);
         for (Idle next; (next = idle.pollFirst()) != null; ) {
             if (!hasCurrentUser(next.connection())) {
                 ConnectionSource.closeQuietly(next.connection());
-            } else if (time.nanoTime() - next.since() < checkAfter || isOpen(next.connection())) {
+            } else if (unchecked || time.nanoTime() - next.since() < CHECK_AFTER || isOpen(next.connection())) {
                 return next.connection();
             } else {
                 ConnectionSource.abort(next.connection());
@@ -147,9 +140,7 @@ final class DriverSource implements ConnectionSource {
 
     @Override
     public Connection borrowSpare() throws SQLException {
-        Connection spare = idle.size() > 1 ? borrow() : connect();
-        listener = spare;
-        return spare;
+        return idle.size() > 1 ? borrow() : connect();
     }
 
     private Connection connect() throws SQLException {
@@ -192,15 +183,17 @@ final class DriverSource implements ConnectionSource {
     }
 
     @Override
+    public void skipNextCheck() {
+        skipsCheck.set(true);
+    }
+
+    @Override
     public boolean ownsConnections() {
         return true;
     }
 
     @Override
     public void giveBack(Connection connection, boolean broken) {
-        if (connection.equals(listener)) {
-            listener = null;
-        }
         long now = time.nanoTime();
         if (broken) {
             ConnectionSource.closeQuietly(connection);

@@ -14,7 +14,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies a batch of operations in one transaction, through one of the functions in {@code schema.sql}.
+ * Applies a batch of operations in one transaction, through one of the functions in {@code schema.sql}. A lone
+ * operation first tries a {@link SingleStatement}.
  *
  * <p>Locks are rows with a lease, because a session's advisory locks would end with their connection. The function locks
  * the name, reads the clock and draws the token, in that order; a single upsert would draw its token before it waits for
@@ -103,7 +104,7 @@ final class LockFunction {
      * The arguments of one call of a function, which documents them.
      *
      * @param shared whether the function is that of shared locks
-     * @param lease for a holder's release, the lease that ends
+     * @param lease for a holder's release, the lease that ends; zero for a revocation or an abandoned attempt
      */
     record Operation(
             boolean shared,
@@ -114,11 +115,6 @@ final class LockFunction {
             @Nullable String argument) {
         boolean isRenewal() {
             return type.equals(RENEW);
-        }
-
-        /** Returns whether this release has no hold behind it: an operator's, or the cleanup of an unknown outcome. */
-        boolean isRevocation() {
-            return type.equals("release") && argument == null;
         }
 
         byte[] nameBytes() {

@@ -71,6 +71,7 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
                     PostgresErrors.class,
                     PostgresMaintenance.class,
                     LockFunction.Result.class,
+                    SingleStatement.class,
                     BackendException.Kind.class,
                     PSQLState.class,
                     GT.class)) {

@@ -17,11 +17,10 @@ import java.util.regex.Pattern;
 import org.postgresql.core.BaseConnection;
 
 /**
- * Tracks the statements that are prepared on one connection. Only the connection's borrower uses an instance.
+ * Tracks the prepared statements and session settings of one connection. Only the connection's borrower uses an instance.
  *
  * <p>Parsing and planning would take almost half of the server's time for a request. The statements are prepared in
- * SQL, because the driver's own need several messages per transaction. They hold no settings, so no guarantee depends
- * on the state of a session.
+ * SQL, because the driver's own need several messages per transaction.
  */
 final class PreparedStatements {
     private static final String LIST =

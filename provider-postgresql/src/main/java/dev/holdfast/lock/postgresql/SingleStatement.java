@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * It takes the function's advisory locks before it reads the clock or draws a token. Its snapshot is older than those
  * locks, but never decides alone: the primary key checks an insert, and a delete checks a changed row again.
  *
- * <p>A grant waits for the WAL flush, which also covers all earlier commits. A refusal and a holder's release do not, so
- * a crash can only drop a waiter, who joins again, or keep a lock taken for the rest of its lease.
+ * <p>A grant waits for the WAL flush, which also covers all earlier commits. A refusal and a holder's release of a
+ * short lease do not. A crash can thus only drop a waiter, who joins again, or keep a lock until that lease ends.
  */
 final class SingleStatement {
     /** A crash must not keep a released lock taken for longer than the declared bound for a dead holder. */
@@ -80,8 +80,9 @@ final class SingleStatement {
                         probed.grantingProcess(),
                         probed.probe().database().name(),
                         probed.schema());
+            // A release without a lease is not the holder's, and stays durable.
             case "release" ->
-                operation.isRevocation()
+                operation.lease().isZero()
                         ? null
                         : session.queryAlone(
                                 probed.schema(),

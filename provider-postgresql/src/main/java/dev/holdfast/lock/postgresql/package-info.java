@@ -11,7 +11,7 @@
  * row expires unless the server's clock jumps. Grants and renewals override {@code synchronous_commit=off}, so they
  * survive a crash.
  *
- * <p><b>Classes.</b> Read the resource {@code schema.sql} first, which has the whole algorithm, and then
+ * <p><b>Classes.</b> Read the resource {@code schema.sql} first, which defines every operation, and then
  * {@code PostgresBackend}, which connects these groups:
  *
  * <ul>

@@ -131,9 +131,9 @@ class PostgresFreeLockIT extends SchemaPerTest {
         closeLater(backend::close);
         List<CompletableFuture<AcquireResult>> cut = new ArrayList<>();
         for (String name : List.of("a", "b", "c")) {
-            relay.withholdsCommit.set(true);
+            relay.withholdsEnd.set(true);
             cut.add(Background.start(() -> backend.acquire(TestAttempt.of(name), Wait.inMillis(60_000))));
-            Wait.until("the request is cut", () -> !relay.withholdsCommit.get());
+            Wait.until("the request is cut", () -> !relay.withholdsEnd.get());
         }
         assertThat(backend.acquire(TestAttempt.of("x"), soon())).isInstanceOf(AcquireResult.Granted.class);
         assertThat(cut).noneMatch(CompletableFuture::isDone);
@@ -143,10 +143,10 @@ class PostgresFreeLockIT extends SchemaPerTest {
     void linkThatFallsSilentBeforeTheCommitBlocksNobody() throws Exception {
         Relay proxy = closeLater(new Relay(server.node().address()));
         LockBackend silent = backend(TestServer.options(proxy.address()));
-        proxy.withholdsCommit.set(true);
+        proxy.withholdsEnd.set(true);
         assertThatThrownBy(() -> silent.acquire(TestAttempt.of("x"), Wait.inMillis(2000)))
                 .isInstanceOf(BackendException.class);
-        Wait.until("the commit is withheld", () -> !proxy.withholdsCommit.get());
+        Wait.until("the commit is withheld", () -> !proxy.withholdsEnd.get());
 
         LockClient other = client();
         assertThat(other.acquire(LOCK.waitUpTo(Duration.ofSeconds(5))).isHeld()).isTrue();

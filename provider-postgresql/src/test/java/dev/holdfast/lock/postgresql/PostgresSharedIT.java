@@ -366,10 +366,10 @@ class PostgresSharedIT extends SchemaPerTest {
     void silentConnectionOfOneReaderBlocksNoOther() throws Exception {
         Relay relay = closeLater(new Relay(server.node().address()));
         LockBackend relayed = backend(TestServer.options(relay.address()).option("sslmode", "disable"));
-        relay.withholdsCommit.set(true);
+        relay.withholdsEnd.set(true);
         long inAMinute = Wait.inMillis(60_000);
         var cut = Background.start(() -> relayed.acquire(new Reader("cut"), inAMinute));
-        Wait.until("the request is cut", () -> !relay.withholdsCommit.get());
+        Wait.until("the request is cut", () -> !relay.withholdsEnd.get());
         assertThat(grant(relayed, new Reader("a")).release(soon())).isEqualTo(ReleaseOutcome.RELEASED);
         assertThat(writer("try", "w", "")).isPositive();
         assertThat(cut).isNotDone();

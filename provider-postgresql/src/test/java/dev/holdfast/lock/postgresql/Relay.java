@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /** A proxy that can fall silent just before the end of a request. It keeps that connection to the server open, as proxies do. */
 final class Relay implements AutoCloseable {
     /** Whether the end of the next acquire request is withheld. The proxy resets this flag when it does so. */
-    final AtomicBoolean withholdsCommit = new AtomicBoolean();
+    final AtomicBoolean withholdsEnd = new AtomicBoolean();
 
     private final ServerSocket listener;
     private final Queue<Socket> sockets = new ConcurrentLinkedQueue<>();
@@ -49,7 +49,7 @@ final class Relay implements AutoCloseable {
             int commit = text.contains("E'acquire'")
                     ? length - 1
                     : text.contains("\"acquire\"") ? text.lastIndexOf("\nCOMMIT") : 0;
-            if (commit > 0 && withholdsCommit.getAndSet(false)) {
+            if (commit > 0 && withholdsEnd.getAndSet(false)) {
                 to.getOutputStream().write(buffer, 0, commit);
                 return false;
             }
