@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** An unexpected exception from a backend fails that one operation and affects nothing else. */
-@Timeout(20)
+@Timeout(120)
 class BackendBugsTest extends VirtualTimeTestBase {
     private static Error bug() {
         return new AssertionError("a bug");

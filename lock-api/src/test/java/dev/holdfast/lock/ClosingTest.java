@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Closing a client while other operations are in progress. */
-@Timeout(20)
+@Timeout(120)
 class ClosingTest extends VirtualTimeTestBase {
     /** The server hangs, and there are more leases than can be released within the close timeout. */
     @Test

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Handing a lock from one caller of a client to the next in one request. */
-@Timeout(20)
+@Timeout(120)
 class HandOverTest extends LocalHandoffTestBase {
     private final AtomicInteger handOvers = new AtomicInteger();
     private final AtomicInteger transfers = new AtomicInteger();

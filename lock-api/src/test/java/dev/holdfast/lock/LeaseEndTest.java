@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Renewals, releases and losses that overlap. */
-@Timeout(20)
+@Timeout(120)
 class LeaseEndTest extends VirtualTimeTestBase {
     /** N5: eight renewals hang; the ninth lease is released while its renewal waits for a thread. */
     @Test

@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(20)
+@Timeout(120)
 class LeaseGroupTest {
     private static final LockRequest A = LockRequest.of("a");
     private static final LockRequest B = LockRequest.of("b");

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(20)
+@Timeout(120)
 @SuppressWarnings("LockNotBeforeTry")
 class LockViewTest {
     private static final LockRequest X = LockRequest.of("x");

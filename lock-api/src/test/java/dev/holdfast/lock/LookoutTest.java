@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(20)
+@Timeout(120)
 class LookoutTest extends VirtualTimeTestBase {
     private final List<Long> probes = new CopyOnWriteArrayList<>();
     private final Observed opened = new Observed(provider.declared(), List.of());

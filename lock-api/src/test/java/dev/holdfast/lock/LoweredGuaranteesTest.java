@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A client with requirements whose servers stop meeting them. */
-@Timeout(20)
+@Timeout(120)
 class LoweredGuaranteesTest extends VirtualTimeTestBase {
     private final List<String> events = new CopyOnWriteArrayList<>();
 

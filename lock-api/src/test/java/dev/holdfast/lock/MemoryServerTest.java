@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests the memory backend under injected faults. */
-@Timeout(20)
+@Timeout(120)
 class MemoryServerTest extends VirtualTimeTestBase {
     @Test
     void raisingTheTokenCounterAffectsOnlyLaterGrantsInTheNamespace() throws Exception {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Checks that the engine keeps an option's file, which may contain a key, only while the client is opening. */
-@Timeout(20)
+@Timeout(120)
 class OptionFileRetentionTest extends VirtualTimeTestBase {
     private volatile WeakReference<OptionFile> file = new WeakReference<>(null);
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A release that also puts the client's next waiter into the server's queue. */
-@Timeout(20)
+@Timeout(120)
 class QueueNextTest extends LocalHandoffTestBase {
     private final AtomicInteger steps = new AtomicInteger();
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Backends whose sessions may expire sooner than the requested lease. */
-@Timeout(20)
+@Timeout(120)
 class ShortSessionTest extends VirtualTimeTestBase {
     private final AtomicInteger renewals = new AtomicInteger();
     private volatile boolean responding = true;

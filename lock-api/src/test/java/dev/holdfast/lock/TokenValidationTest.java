@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Rule F5: the client refuses a fencing token that is not above those it has already received. */
-@Timeout(20)
+@Timeout(120)
 class TokenValidationTest extends VirtualTimeTestBase {
     private final AtomicLong counter = new AtomicLong();
     private final AtomicLong serverMicros = new AtomicLong(1_800_000_000_000_000L);

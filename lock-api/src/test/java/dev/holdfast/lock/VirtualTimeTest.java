@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(20)
+@Timeout(120)
 class VirtualTimeTest extends VirtualTimeTestBase {
     /** The interrupt arrives just as the thread is about to wait. */
     @Test

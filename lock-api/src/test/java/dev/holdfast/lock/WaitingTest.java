@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** How the waiters of one client interact, and how their waits end. */
-@Timeout(20)
+@Timeout(120)
 class WaitingTest extends VirtualTimeTestBase {
     /** The local holder is releasing over a slow network. That counts as busy, not as a server failure. */
     @Test

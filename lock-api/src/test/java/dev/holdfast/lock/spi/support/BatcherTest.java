@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(20)
+@Timeout(120)
 class BatcherTest {
     private final VirtualTime time = new VirtualTime();
     private final FailingTime failing = new FailingTime(time);

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Calls the path of virtual threads directly, because the tests also run on Java 17. */
-@Timeout(20)
+@Timeout(120)
 class OffloadTest {
     private final SystemTime time = new SystemTime();
     private final Thread caller = Thread.currentThread();

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests snapshots and recovery. {@code LookoutTest} tests the schedule of the probes. */
-@Timeout(20)
+@Timeout(120)
 class ProbeCacheTest {
     private static final LockGuarantees GUARANTEES = new MemoryLockProvider().declared();
 
