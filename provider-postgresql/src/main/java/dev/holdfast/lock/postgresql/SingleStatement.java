@@ -47,7 +47,7 @@ final class SingleStatement {
                 THEN holdfast_apply_v1($5::text, $1, $2, $3, $4, nullif($6::text, '')) END)) applied (result)""".formatted(
                     PostgresProbe.STARTED_AT, LockFunction.STALE_QUEUE, TRY_LOCK_NAME, PostgresSession.DURABLE_COMMIT);
 
-    /** Freeing the owner's row is right on any server. If the owner has none, the batch checks which server says so. */
+    /** Returns null if the owner holds no lock. A batch then verifies that this server is the probed one. */
     private static final String RELEASE = """
             WITH released AS (
                 DELETE FROM holdfast_locks
@@ -80,7 +80,7 @@ final class SingleStatement {
                         probed.grantingProcess(),
                         probed.probe().database().name(),
                         probed.schema());
-            // A release without a lease is not the holder's, and stays durable.
+            // Revocations and abandoned attempts have no lease. They run as a batch, which always flushes.
             case "release" ->
                 operation.lease().isZero()
                         ? null
