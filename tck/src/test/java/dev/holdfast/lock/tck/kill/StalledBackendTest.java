@@ -102,6 +102,39 @@ class StalledBackendTest {
         assertThat(report.failures()).extracting(Failure::label).containsExactly("liveness", "liveness");
     }
 
+    @Test
+    void gateAllowsAReleaseToReachAShortTimeoutOfTheProvider() {
+        assertThat(withReleasesUnconfirmedAfter(Duration.ofMillis(300)))
+                .satisfies(report -> assertThat(report.failures())
+                        .as(ConsoleSummary.of(report))
+                        .isEmpty())
+                .returns(2L, report -> (long) report.count(CheckResult.Outcome.PASSED));
+    }
+
+    @Test
+    void gateRejectsAnUnconfirmedReleaseThatNoStallExplains() {
+        assertThat(withReleasesUnconfirmedAfter(Duration.ZERO).failures()).hasSize(2);
+        assertThat(withReleasesUnconfirmedAfter(Duration.ofSeconds(3)).failures())
+                .as("the checks whose clients have used up their allowance")
+                .extracting(failure -> failure.check().shortName())
+                .containsExactly("R2_repeatedReleaseChangesNothing");
+    }
+
+    private Report withReleasesUnconfirmedAfter(Duration timeout) {
+        return DirectRun.of(
+                new BackendInterceptor() {
+                    @Override
+                    ReleaseOutcome release(Held held, long deadline) throws BackendException, InterruptedException {
+                        ReleaseOutcome outcome = super.release(held, deadline);
+                        sleep(held.client.time, timeout);
+                        return outcome == ReleaseOutcome.RELEASED ? ReleaseOutcome.UNKNOWN : outcome;
+                    }
+                }.harness(true, true),
+                Catalog.gate(),
+                "R2_repeatedReleaseChangesNothing|G8_handoffRacesWithRevocation",
+                reports);
+    }
+
     /** Delays one in so many requests, and as many responses, beyond their deadlines. */
     private static final class Stalling extends BackendInterceptor {
         private final SplittableRandom random = new SplittableRandom(1);

@@ -10,7 +10,6 @@ import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.Reentrancy;
-import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.StaleTokenException;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
@@ -334,7 +333,7 @@ public interface FencingChecks {
         } catch (StaleTokenException e) {
             ctx.log("B, which saw no token before, is refused by the resource: " + e.getMessage());
         }
-        assertEquals("its release", ReleaseOutcome.RELEASED, b.release(next));
+        b.assertReleases(next);
         if (ctx.effective().fencing() == Fencing.DURABLE) {
             try {
                 Lease wrong = a.lockClient().acquire(ctx.requestWithDefaultLease(x));

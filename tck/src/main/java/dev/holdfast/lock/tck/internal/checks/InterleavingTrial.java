@@ -330,9 +330,11 @@ final class InterleavingTrial {
             deliverOneByOne(twoHolders);
             watch(second);
             witness.assertBusy(modes.holder(ctx.request(name)), twoHolders);
+            long from = ctx.now();
             ReleaseOutcome outcome = rival.release(second);
+            boolean stalled = outcome == ReleaseOutcome.UNKNOWN && rival.mayHaveTimedOut(from);
             assertTrue(
-                    outcome == ReleaseOutcome.RELEASED || Leases.hasExpired(ctx, second),
+                    outcome == ReleaseOutcome.RELEASED || stalled || Leases.hasExpired(ctx, second),
                     "the servers no longer kept the lock for %s: its release reported %s",
                     rival,
                     outcome);
