@@ -11,7 +11,6 @@ import dev.holdfast.lock.redis.RedisLockProvider;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Wait;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,18 +30,26 @@ class SlowServerIT {
 
     @ParameterizedTest
     @Execution(ExecutionMode.CONCURRENT)
-    @ValueSource(strings = {"redis", "etcd", "postgresql", "mongodb"})
+    @ValueSource(strings = {"redis", "redlock", "etcd", "postgresql", "mongodb"})
     void leaseSurvivesReplicationLag(String scheme) throws Exception {
+        List<LaggingProxy> proxies = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
-            InetSocketAddress server = servers.nodes().get(0).address();
-            try (LaggingProxy proxy = new LaggingProxy(server, JOB.name());
-                    LockClient client =
-                            LockProviders.open(servers.uri().replace(LockOptions.show(server), proxy.address()));
+            String uri = servers.uri();
+            for (Node node : servers.nodes()) {
+                LaggingProxy proxy = new LaggingProxy(node.address(), JOB.name());
+                proxies.add(proxy);
+                uri = uri.replace(LockOptions.show(node.address()), proxy.address());
+            }
+            try (LockClient client = LockProviders.open(uri);
                     Lease lease = client.acquire(JOB)) {
-                proxy.lag(Duration.ofSeconds(3));
+                proxies.forEach(proxy -> proxy.lag(Duration.ofSeconds(3)));
                 assertSurvives(lease);
-                assertThat(proxy.delayedRequests()).isGreaterThan(2);
-                proxy.lag(Duration.ZERO);
+                assertThat(proxies).allMatch(proxy -> proxy.delayedRequests() > 2);
+                proxies.forEach(proxy -> proxy.lag(Duration.ZERO));
+            }
+        } finally {
+            for (LaggingProxy proxy : proxies) {
+                proxy.close();
             }
         }
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.RenewTogether.Renewal;
 import dev.holdfast.lock.testing.TestAttempt;
@@ -91,6 +92,20 @@ class RedlockRenewalIT extends SharedNodes {
         links.mend();
         Wait.until("no vote is left", () -> servers.votes("gone") == 0);
         assertThat(granted.hold().release(Wait.in(Duration.ofSeconds(1)))).isEqualTo(ReleaseOutcome.NOT_HELD);
+    }
+
+    @Test
+    void aRepeatedRenewalWaitsForNodesThatExceedTheResponseTimeout() throws Exception {
+        Hold hold = granted(links.backend("operation-timeout=10s"), TestAttempt.of("slow", Duration.ofSeconds(60)))
+                .hold();
+        servers.awaitQuiet();
+        for (int node = 0; node < servers.size(); node++) {
+            // Each direction is delayed, so a response takes longer than ten times node-timeout.
+            links.to(node).delay(Duration.ofMillis(350));
+        }
+        Wait.until(
+                "a renewal is confirmed",
+                () -> hold.renew(Duration.ofSeconds(60), Wait.inMillis(10_000)) instanceof HoldState.Held);
     }
 
     @Test

@@ -32,6 +32,9 @@ final class PipelineQueue {
     /** The longest time that a request stays in the output buffer, which matters on links with a long round trip. */
     private static final long MAX_FLUSH_DELAY = Duration.ofMillis(5).toNanos();
 
+    /** The largest factor by which {@link #doubleTimeout} lengthens the response timeout. */
+    private static final int MAX_TIMEOUT_FACTOR = 16;
+
     /** Why a connection has ended. */
     enum End {
         /** It broke, was closed by the server, or led to the wrong server. */
@@ -61,6 +64,7 @@ final class PipelineQueue {
     private boolean draining;
 
     private long silenceToleratedUntil;
+    private int timeoutFactor = 1;
     private End end = End.FAILED;
     private boolean closed;
 
@@ -197,6 +201,9 @@ final class PipelineQueue {
         mutex.lock();
         try {
             PipelinedRequest request = inFlight.removeOldest();
+            if (request != null && timeoutFactor > 1 && isPromptScript(request)) {
+                timeoutFactor = 1;
+            }
             write();
             return request;
         } finally {
@@ -327,8 +334,18 @@ final class PipelineQueue {
         mutex.run(() -> silenceToleratedUntil = Deadlines.later(silenceToleratedUntil, deadline));
     }
 
+    /** Doubles the response timeout until a script gets a response within the original timeout. */
+    void doubleTimeout() {
+        mutex.run(() -> timeoutFactor = Math.min(2 * timeoutFactor, MAX_TIMEOUT_FACTOR));
+    }
+
+    /** Ignores INFO, which can be prompt while writes are slow. */
+    private boolean isPromptScript(PipelinedRequest answered) {
+        return answered.isScript() && time.nanoTime() - answered.sentAt < responseTimeout;
+    }
+
     private long timeoutAt(PipelinedRequest request) {
-        return Deadlines.later(request.sentAt + responseTimeout, silenceToleratedUntil);
+        return Deadlines.later(request.sentAt + timeoutFactor * responseTimeout, silenceToleratedUntil);
     }
 
     private void setTimeoutAlarm() {

@@ -20,7 +20,8 @@ import redis.clients.jedis.exceptions.JedisException;
  * <p>Requests reach the server in the order in which they are submitted, except for those with priority.
  * One thread connects, reads the responses and
  * runs the callbacks, so the numbers of threads and connections do not depend on the number of callers. A connection
- * that fails or exceeds the response timeout is replaced, and its requests end with an unknown outcome.
+ * that fails or exceeds the response timeout is replaced, and its requests end with an unknown outcome. Each such
+ * timeout doubles the next one, because the server may only be slow.
  *
  * <p>This class is thread-safe. Only {@link #awaitTermination} blocks.
  */
@@ -176,6 +177,9 @@ public final class PipelinedConnection {
     }
 
     private void drop(JedisConnection connection, @Nullable JedisException cause) {
+        if (queue.abortConnection() == PipelineQueue.End.SILENT) {
+            queue.doubleTimeout();
+        }
         queue.detach(cause);
         if (stopped.isDone()) {
             source.retire(connection);

@@ -85,6 +85,10 @@ public final class PipelinedRequest {
         return now != State.QUEUED && now != State.DROPPED && now != State.NO_EFFECT;
     }
 
+    boolean isScript() {
+        return script != null;
+    }
+
     boolean hasPriority() {
         return script != null && script.hasPriority();
     }

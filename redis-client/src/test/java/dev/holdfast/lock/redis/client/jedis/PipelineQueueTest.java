@@ -3,15 +3,18 @@ package dev.holdfast.lock.redis.client.jedis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.memory.VirtualTime;
+import dev.holdfast.lock.redis.client.KeyScan;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 
-/** Tests how many requests share each write. */
+/** Tests how many requests share each write, and when a silent connection ends. */
 class PipelineQueueTest {
     private final VirtualTime time = new VirtualTime();
     private final PipelineQueue queue =
@@ -56,6 +59,44 @@ class PipelineQueueTest {
             return queue;
         });
         assertThat(writes).containsExactly(1, 1, 1, 1, 16);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 2", "1, 4", "3, 16", "40, 32"})
+    void theTimeoutDoublesUpToALimit(int doublings, int seconds) throws Exception {
+        for (int i = 0; i < doublings; i++) {
+            queue.doubleTimeout();
+        }
+        time.run(() -> {
+            assertTimesOutAfter(Duration.ofSeconds(seconds));
+            return queue;
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 1, 2", "true, 3, 4", "false, 1, 4"})
+    void onlyAPromptResponseToAScriptRestoresTheTimeout(boolean isScript, int responseSeconds, int timeoutSeconds)
+            throws Exception {
+        PipelinedRequest request = isScript
+                ? PipelinedRequest.script(KeyScan.SCRIPT, () -> new byte[0][], PipelinedRequest.ResponseHandler.NONE)
+                : PipelinedRequest.info(PipelinedRequest.ResponseHandler.NONE);
+        queue.doubleTimeout();
+        time.run(() -> {
+            submit(0);
+            queue.add(List.of(request), false);
+            time.sleep(Duration.ofSeconds(responseSeconds));
+            assertThat(queue.takeOldest()).isSameAs(request);
+            assertTimesOutAfter(Duration.ofSeconds(timeoutSeconds));
+            return queue;
+        });
+    }
+
+    private void assertTimesOutAfter(Duration timeout) throws InterruptedException {
+        submit(1);
+        time.sleep(timeout.minusMillis(1));
+        assertThat(queue.isAttached()).isTrue();
+        time.sleep(Duration.ofMillis(2));
+        assertThat(queue.isAttached()).isFalse();
     }
 
     @Test
