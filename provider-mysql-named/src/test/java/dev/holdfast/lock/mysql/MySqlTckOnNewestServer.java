@@ -9,6 +9,6 @@ class MySqlTckOnNewestServer extends LockProviderTck {
 
     @Override
     protected Harness harness() {
-        return new MySqlHarness("mysql-9.7", "counter", TestServer.of(IMAGE));
+        return new MySqlHarness("mysql-9.7", "counter", TestServer.of(IMAGE, "--max-connections=1000"));
     }
 }

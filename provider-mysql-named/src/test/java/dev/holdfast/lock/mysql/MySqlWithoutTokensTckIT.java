@@ -9,6 +9,6 @@ import org.junit.jupiter.api.Tag;
 class MySqlWithoutTokensTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {
-        return new MySqlHarness("fencing-none", "none", TestServer.with());
+        return new MySqlHarness("fencing-none", "none", TestServer.with("--max-connections=1000"));
     }
 }
