@@ -85,7 +85,6 @@ final class FaultInjector {
             healRoute(client);
         }
         healServers();
-        reopenClients();
         return injected() - before;
     }
 

@@ -145,7 +145,9 @@ public final class NemesisRun {
         assertClientsRecovered();
     }
 
+    /** Runs after the workers have stopped, because their load can keep a login from ending within its timeout. */
     private void assertClientsRecovered() throws Exception {
+        injector.reopenClients();
         int each = Math.min(locks.size(), LOCKS_PROBED_PER_CLIENT);
         for (int i = 0; i < clients.size(); i++) {
             TestClient testClient = clients.get(i).testClient();
