@@ -18,7 +18,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.lifecycle.Startables;
-import org.testcontainers.utility.DockerImageName;
 
 /**
  * A server in a Docker container, with all fault hooks of {@link ServerNode}. Its port on 127.0.0.1 never changes, but
@@ -60,8 +59,7 @@ public final class Node implements ServerNode, AutoCloseable {
      * @param configure sets the container's command, environment or network
      */
     public static Node of(String name, String image, int port, Ready ready, Consumer<GenericContainer<?>> configure) {
-        GenericContainer<?> container =
-                new GenericContainer<>(DockerImageName.parse(System.getProperty(IMAGE_PROPERTY + name, image)));
+        ServerContainer container = new ServerContainer(System.getProperty(IMAGE_PROPERTY + name, image));
         configure.accept(container);
         return new Node(name, new NodeContainer(container, port, ready));
     }

@@ -27,16 +27,15 @@ final class NodeContainer {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private static final String PUBLISHED_PORTS = "holdfast.tck.published-ports";
-    private static final int LOG_LINES = 20;
     private static final long POLL_NANOS = Duration.ofMillis(25).toNanos();
 
-    private final GenericContainer<?> container;
+    private final ServerContainer container;
     private final int port;
     private final int hostPort = PORTS.take();
     private final Ready ready;
     private volatile InetSocketAddress address;
 
-    NodeContainer(GenericContainer<?> container, int port, Ready ready) {
+    NodeContainer(ServerContainer container, int port, Ready ready) {
         this.container = container;
         this.port = port;
         this.ready = ready;
@@ -161,8 +160,9 @@ final class NodeContainer {
             if (isReady(published())) {
                 return true;
             }
-            if (!isRunning()) {
-                throw failure("exited with status " + inspect().getState().getExitCodeLong());
+            String exit = container.describeExit();
+            if (exit != null) {
+                throw new IllegalStateException(exit);
             }
             return false;
         });
@@ -188,18 +188,11 @@ final class NodeContainer {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!done.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw failure("did not " + action + " within " + TIMEOUT.toSeconds() + " s, and is "
-                        + inspect().getState().getStatus());
+                throw new IllegalStateException(
+                        container.describe("did not " + action + " within " + TIMEOUT.toSeconds() + " s, and is "
+                                + inspect().getState().getStatus()));
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
-    }
-
-    /** The container is removed after the tests, and its log with it. */
-    private IllegalStateException failure(String problem) {
-        List<String> log = container.getLogs().lines().toList();
-        return new IllegalStateException("the container of " + container.getDockerImageName() + " " + problem
-                + "; its log ends with:\n"
-                + String.join("\n", log.subList(Math.max(0, log.size() - LOG_LINES), log.size())));
     }
 }

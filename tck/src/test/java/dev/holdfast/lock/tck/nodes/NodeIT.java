@@ -94,9 +94,17 @@ class NodeIT {
             assertThatThrownBy(node::restart).hasMessageContainingAll("exited with status 3", "broken");
         }
         try (Node node = redis("--no-such-option", "yes")) {
-            assertThatThrownBy(node::start)
-                    .hasStackTraceContaining("exited with status 1")
-                    .hasStackTraceContaining("no-such-option");
+            assertThatThrownBy(node::start).hasMessageContainingAll("exited with status 1", "no-such-option");
+        }
+    }
+
+    @Test
+    void aServerThatExitsBeforeItsPortIsPublishedIsReportedWithItsLog() {
+        try (Node node = redis("sh", "-c", "echo broken; exit 3")) {
+            // Without a network, Testcontainers never sees the port, however late the server exits.
+            node.container().withNetworkMode("none");
+            assertThatThrownBy(() -> Node.start(List.of(node)))
+                    .hasMessageContainingAll("exited with status 3", "broken");
         }
     }
 
