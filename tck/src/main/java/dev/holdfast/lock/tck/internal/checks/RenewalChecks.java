@@ -314,7 +314,7 @@ public interface RenewalChecks {
         TestClient a = ctx.newImpatientClient().warmUp();
         // B polls heavily, which may slow the servers; this check is about ownership, not speed.
         TestClient b = ctx.newClient("operation-timeout=2s").warmUp();
-        TestClient c = ctx.newClient();
+        TestClient c = ctx.newClient().warmUp();
         for (int round = 0; round < ctx.rounds(1, 6); round++) {
             Map<Lease, AtomicInteger> notifications = new LinkedHashMap<>();
             Map<String, Lease> next = new ConcurrentHashMap<>();
