@@ -87,9 +87,9 @@ local function grantAgain(stored, owner, lease)
   if refused then
     return refused
   end
-  if redis.call('PTTL', KEYS[1]) < tonumber(lease) then
-    redis.call('PEXPIRE', KEYS[1], lease)
-  end
+  -- Writes in any case, so that WAIT also covers the first request.
+  local ttl = redis.call('PTTL', KEYS[1])
+  redis.call('PEXPIRE', KEYS[1], ttl < tonumber(lease) and lease or string.format('%.0f', ttl))
   return string.match(stored, '^%d+', #owner + 1)
 end
 

@@ -74,8 +74,9 @@ end
 -- Extends a reader's lease, and never shortens it. Returns the reader's token, or nil if it does not hold the lock.
 local function extendReader(group, owner, lease)
   local token, expiry, others = findReader(group, owner)
-  if token and expiry < group.now + lease then
-    storeReader(group, others, owner, token, lease)
+  if token then
+    -- Writes in any case, as renew.lua does.
+    storeReader(group, others, owner, token, math.max(lease, expiry - group.now))
   end
   return token
 end

@@ -13,7 +13,7 @@ local owner = ARGV[1] .. ':'
 if string.sub(value, 1, #owner) ~= owner then
   return 2
 end
-if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
-  redis.call('PEXPIRE', KEYS[1], ARGV[2])
-end
+-- Writes in any case, so that WAIT also covers an earlier renewal that no replica has acknowledged.
+local ttl = redis.call('PTTL', KEYS[1])
+redis.call('PEXPIRE', KEYS[1], ttl < tonumber(ARGV[2]) and ARGV[2] or string.format('%.0f', ttl))
 return 1
