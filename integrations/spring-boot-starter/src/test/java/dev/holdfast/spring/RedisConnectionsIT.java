@@ -97,9 +97,22 @@ class RedisConnectionsIT {
                     .run(context ->
                             assertThat(context).getFailure().hasStackTraceContaining("static list of a primary"));
 
+            assertWaitsForTheReplica(() -> new LettuceConnectionFactory(sentinels), servers);
+            assertWaitsForTheReplica(() -> stopped(new JedisConnectionFactory(sentinels)), servers);
             assertFollowsUrl(servers);
             assertFollowsCredentials(servers);
         }
+    }
+
+    private void assertWaitsForTheReplica(Supplier<RedisConnectionFactory> factory, RedisSentinels servers) {
+        RedisProcess primary = servers.primary();
+        primary.call("CONFIG", "RESETSTAT");
+        // One WAIT tests the permission, and the second follows the grant.
+        assertLocks(
+                application.withPropertyValues("holdfast.options.wait-replicas=auto"),
+                factory,
+                servers,
+                () -> assertThat(primary.call("INFO", "commandstats")).contains("cmdstat_wait:calls=2,"));
     }
 
     private void assertFollowsUrl(RedisSentinels servers) throws IOException {

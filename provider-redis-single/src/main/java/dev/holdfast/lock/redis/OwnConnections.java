@@ -7,7 +7,6 @@ import dev.holdfast.lock.redis.client.jedis.JedisConnector;
 import dev.holdfast.lock.redis.client.jedis.OwnConnectionPool;
 import dev.holdfast.lock.redis.client.topology.RoutedConnector;
 import dev.holdfast.lock.spi.TimeSource;
-import java.net.InetSocketAddress;
 import java.util.List;
 
 /** Creates the connector of a client that opens its own connections, which use Jedis. */
@@ -19,12 +18,8 @@ final class OwnConnections {
         long timeout = settings.operationTimeout();
         NodeConnector.Factory primaries = address -> node(servers.primaryAt(address), time, timeout);
         NodeConnector.Factory sentinels = address -> node(servers.sentinelAt(address), time, timeout);
-        InetSocketAddress first = servers.hosts().get(0);
         return switch (servers.topology()) {
-            case SINGLE ->
-                settings.waitReplicas() == 0
-                        ? primaries.create(first)
-                        : RoutedConnector.single(first, primaries, time, timeout);
+            case SINGLE -> primaries.create(servers.hosts().get(0));
             case SENTINEL ->
                 RoutedConnector.sentinel(
                         servers.hosts(), List.of(), servers.master(), sentinels, primaries, time, timeout);

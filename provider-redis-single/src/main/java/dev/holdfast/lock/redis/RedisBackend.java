@@ -5,6 +5,7 @@ import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisNames;
 import dev.holdfast.lock.redis.client.RedisTopology;
+import dev.holdfast.lock.redis.client.topology.ReplicaWait;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
@@ -56,10 +57,11 @@ sealed class RedisBackend implements LockBackend, ReleaseSignals, RenewTogether,
         return Backends.open(server, connector::close, () -> {
             boolean sharded = connector.topology() == RedisTopology.CLUSTER || settings.hashTags();
             RedisKeys keys = new RedisKeys(settings.layout(), new RedisNames(settings.namespace()), sharded);
-            RedisLockStore store = new RedisLockStore(connector, settings, keys, time);
+            ReplicaWait replicas = new ReplicaWait(settings.waitReplicas().orElse(0), time);
+            RedisLockStore store = new RedisLockStore(connector, settings, keys, replicas, time);
             connector.onPrimaryChange(store.failoverCheck()::primaryReplaced);
-            RedisMonitor monitor =
-                    new RedisMonitor(connector, settings, keys, server, time, store.failoverCheck()::processChanged);
+            RedisMonitor monitor = new RedisMonitor(
+                    connector, settings, keys, replicas, server, time, store.failoverCheck()::processChanged);
             RedisAcquirer acquirer = new RedisAcquirer(connector, monitor, settings, keys, store, time);
             store.requirePermissions(monitor.unusedKey(), time.nanoTime() + settings.operationTimeout());
             RedisBackend backend = settings.fair()

@@ -12,6 +12,7 @@ import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.Waiting;
 import dev.holdfast.lock.redis.RedisSettings.Assumption;
 import dev.holdfast.lock.redis.client.RedisTopology;
+import dev.holdfast.lock.redis.client.topology.ReplicaWait;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -96,10 +97,11 @@ final class RedisGuarantees {
             evaluateAutomaticFailover(topology);
             evaluateEviction();
         }
-        if (settings.waitReplicas() > 0) {
-            reasons.add(
-                    "wait-replicas is " + settings.waitReplicas() + ": a failover loses fewer locks, but no guarantee"
-                            + " follows, because a replica that did not acknowledge can be promoted");
+        int replicas = settings.waitReplicas().orElse(0);
+        if (replicas != 0) {
+            reasons.add("wait-replicas is " + (replicas == ReplicaWait.AUTO ? "auto" : replicas)
+                    + ": a failover loses fewer locks, but no guarantee"
+                    + " follows, because a replica that did not acknowledge can be promoted");
         }
         evaluateTokens();
         evaluateSharedLocks(topology);

@@ -8,7 +8,7 @@ import dev.holdfast.lock.redis.RedisHoldScript.Owner;
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
 import dev.holdfast.lock.redis.client.ScriptRunner;
-import dev.holdfast.lock.redis.client.topology.RoutedConnector;
+import dev.holdfast.lock.redis.client.topology.ReplicaWait;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.RenewTogether.Renewal;
@@ -32,11 +32,10 @@ final class RedisLockStore {
     private final RedisKeys keys;
     private final RedisLayout layout;
 
-    RedisLockStore(RedisConnector connector, RedisSettings settings, RedisKeys keys, TimeSource time) {
+    RedisLockStore(
+            RedisConnector connector, RedisSettings settings, RedisKeys keys, ReplicaWait replicas, TimeSource time) {
         this.connector = connector;
-        replicated = settings.waitReplicas() == 0
-                ? connector
-                : ((RoutedConnector) connector).awaitingReplicas(settings.waitReplicas());
+        replicated = replicas.on(connector);
         this.keys = keys;
         layout = keys.layout();
         RedisRecentReleases released = new RedisRecentReleases(connector, settings, this::releaseCall, time);

@@ -6,6 +6,7 @@ import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisTopology;
+import dev.holdfast.lock.redis.client.topology.ReplicaWait;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.TimeSource;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +45,7 @@ final class RedisMonitor {
     private final RedisConnector connector;
     private final RedisSettings settings;
     private final RedisKeys keys;
+    private final ReplicaWait replicas;
     private final String server;
     private final TimeSource time;
     private final Runnable processChanged;
@@ -52,6 +55,7 @@ final class RedisMonitor {
     private final Mutex publishing = new Mutex();
 
     private final ProbeCache<Snapshot> cache;
+    private final AtomicBoolean warnedOfReplicas = new AtomicBoolean();
 
     private volatile long replicatedUntil;
     private volatile long secondServerUntil;
@@ -65,6 +69,7 @@ final class RedisMonitor {
             RedisConnector connector,
             RedisSettings settings,
             RedisKeys keys,
+            ReplicaWait replicas,
             String server,
             TimeSource time,
             Runnable processChanged)
@@ -72,6 +77,7 @@ final class RedisMonitor {
         this.connector = connector;
         this.settings = settings;
         this.keys = keys;
+        this.replicas = replicas;
         this.server = server;
         this.time = time;
         this.processChanged = processChanged;
@@ -81,7 +87,7 @@ final class RedisMonitor {
         secondServerUntil = replicatedUntil;
         List<NodeConnector> primaries = connector.primaries(deadline());
         Map<NodeConnector, RedisProbe> probes =
-                cluster ? probeClusterFirst(primaries) : Map.of(primaries.get(0), probeFirst(primaries.get(0)));
+                cluster ? probeClusterFirst(primaries) : Map.of(primaries.get(0), probe(primaries.get(0), null));
         probes.values().stream()
                 .flatMap(probe -> evaluate(probe).warnings().stream())
                 .distinct()
@@ -115,9 +121,23 @@ final class RedisMonitor {
 
     private RedisProbe probe(NodeConnector primary, @Nullable RedisProbe previous)
             throws BackendException, InterruptedException {
-        return previous == null
+        long sentAt = time.nanoTime();
+        RedisProbe probe = previous == null
                 ? probeFirst(primary)
                 : previous.next(primary, keys, this::foundSecondServer, deadline());
+        replicas.probed(primary, probe.server().info(), sentAt);
+        warnOfUnusedReplicas(probe);
+        return probe;
+    }
+
+    private void warnOfUnusedReplicas(RedisProbe probe) {
+        if (probe.hasReplicas()
+                && settings.waitReplicas().isEmpty()
+                && !settings.assume().contains(RedisSettings.Assumption.NO_FAILOVER)
+                && !warnedOfReplicas.getAndSet(true)) {
+            warn("the primary has a replica, but locks do not wait for it, so a failover can grant a held lock again;"
+                    + " set wait-replicas=auto, or wait-replicas=0 to accept that");
+        }
     }
 
     private void foundSecondServer() {
@@ -129,7 +149,9 @@ final class RedisMonitor {
 
     private RedisProbe probeFirst(NodeConnector primary) throws BackendException, InterruptedException {
         try {
-            return RedisProbe.first(primary, keys, connector.topology(), server, deadline());
+            RedisProbe probe = RedisProbe.first(primary, keys, connector.topology(), server, deadline());
+            replicas.requireSupport(primary, deadline());
+            return probe;
         } catch (BackendException e) {
             if (connector.topology() == RedisTopology.SINGLE
                     || !e.isTransient()

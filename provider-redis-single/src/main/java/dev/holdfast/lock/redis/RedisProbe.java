@@ -218,12 +218,16 @@ record RedisProbe(
                 + ", role " + server.info().getOrDefault("role", "unknown");
     }
 
+    boolean hasReplicas() {
+        return differs("connected_slaves", "0");
+    }
+
     /** Returns the strongest sign that the server is part of a replication setup, even if no replica is connected. */
     Optional<String> replicationEvidence() {
         if (differs("role", "master")) {
             return Optional.of("the server is now a replica");
         }
-        if (differs("connected_slaves", "0")) {
+        if (hasReplicas()) {
             String replicas = info("connected_slaves");
             return Optional.of("the server has " + replicas + ("1".equals(replicas) ? " replica" : " replicas"));
         }

@@ -3,8 +3,10 @@ package dev.holdfast.lock.redis;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
+import dev.holdfast.lock.redis.client.topology.ReplicaWait;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -20,7 +22,8 @@ import java.util.stream.Stream;
  * @param hashTags whether keys have the hash tags of a Cluster on every topology, as a sharding proxy needs
  * @param tokens the source of fencing tokens
  * @param fair whether locks are granted in order of arrival
- * @param waitReplicas the number of replicas that must acknowledge each grant and renewal
+ * @param waitReplicas the number of replicas that must acknowledge each grant and renewal, or {@link
+ *     ReplicaWait#AUTO}; empty if the option is not set
  */
 record RedisSettings(
         Optional<RedisServers> servers,
@@ -31,7 +34,7 @@ record RedisSettings(
         boolean hashTags,
         Tokens tokens,
         boolean fair,
-        int waitReplicas) {
+        OptionalInt waitReplicas) {
     /** A server property that the user can vouch for when the client cannot verify it. */
     enum Assumption {
         APPENDFSYNC_ALWAYS,
@@ -60,14 +63,14 @@ record RedisSettings(
     static final Option<Boolean> HASH_TAGS = Option.flag("hash-tags", false);
     static final Option<Tokens> TOKENS = oneOf("tokens", Tokens.CLOCK);
     static final Option<Boolean> FAIR = Option.flag("fair", false);
-    static final Option<Integer> WAIT_REPLICAS = Option.number("wait-replicas", 0, 0, 100);
-
-    static final List<Option<?>> OPTIONS = Stream.concat(
-                    Stream.of(ASSUME, LAYOUT, HASH_TAGS, TOKENS, FAIR, WAIT_REPLICAS), RedisServers.OPTIONS.stream())
-            .toList();
+    static final Option<Integer> WAIT_REPLICAS = Option.of("wait-replicas", 0, RedisSettings::parseWaitReplicas);
 
     /** The options that apply when the application supplies its own Redis client. */
-    static final List<Option<?>> SHARED_CLIENT_OPTIONS = List.of(ASSUME, LAYOUT, HASH_TAGS, TOKENS, FAIR);
+    static final List<Option<?>> SHARED_CLIENT_OPTIONS =
+            List.of(ASSUME, LAYOUT, HASH_TAGS, TOKENS, FAIR, WAIT_REPLICAS);
+
+    static final List<Option<?>> OPTIONS = Stream.concat(SHARED_CLIENT_OPTIONS.stream(), RedisServers.OPTIONS.stream())
+            .toList();
 
     /**
      * Translates the TLS and the topology of a scheme into options, and permits colons in the namespace.
@@ -105,17 +108,17 @@ record RedisSettings(
      */
     static RedisSettings read(LockOptions options) {
         LockOptions.Reader in = options.reader(OPTIONS);
-        return finish(in, RedisServers.read(options, in));
+        return finish(options, in, RedisServers.read(options, in));
     }
 
     /** Reads the options for an application's own Redis client, which already has its connection settings. */
     static RedisSettings readForSharedClient(LockOptions options) {
         LockOptions.Reader in = options.reader(SHARED_CLIENT_OPTIONS);
         in.requireNoServer();
-        return finish(in, Optional.empty());
+        return finish(options, in, Optional.empty());
     }
 
-    private static RedisSettings finish(LockOptions.Reader in, Optional<RedisServers> servers) {
+    private static RedisSettings finish(LockOptions options, LockOptions.Reader in, Optional<RedisServers> servers) {
         RedisSettings settings = new RedisSettings(
                 servers,
                 in.get(LockOptions.NAMESPACE),
@@ -125,12 +128,30 @@ record RedisSettings(
                 in.get(HASH_TAGS),
                 in.get(TOKENS),
                 in.get(FAIR),
-                in.get(WAIT_REPLICAS));
+                options.option(WAIT_REPLICAS.name()).isPresent()
+                        ? OptionalInt.of(in.get(WAIT_REPLICAS))
+                        : OptionalInt.empty());
         in.require(
                 !settings.fair() || settings.layout() == RedisLayout.HOLDFAST,
                 "fair=true cannot be combined with layout=redisson, because an RLock ignores the queue; remove one");
         in.finish();
         return settings;
+    }
+
+    private static int parseWaitReplicas(String text) {
+        if (text.equals("auto")) {
+            return ReplicaWait.AUTO;
+        }
+        String expected = "expected auto, or a whole number from 0 to 100";
+        try {
+            int replicas = Integer.parseInt(text);
+            if (replicas >= 0 && replicas <= 100) {
+                return replicas;
+            }
+        } catch (NumberFormatException e) {
+            throw new IllegalArgumentException(expected, e);
+        }
+        throw new IllegalArgumentException(expected);
     }
 
     static <E extends Enum<E>> Option<E> oneOf(String name, E fallback) {

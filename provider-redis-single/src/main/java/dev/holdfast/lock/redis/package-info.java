@@ -18,7 +18,8 @@
  *   <li>Holding: {@code RedisHold}, {@code RedisLockStore}.
  *   <li>Waiters and readers: {@code RedisWaiters}, {@code RedisReaders}.
  *   <li>Fair locks: {@code RedisFairBackend}, {@code RedisFairQueue}, {@code RedisQueueEntry}.
- *   <li>Failover: {@code RedisFailoverCheck}, {@code RedisRecentReleases}.
+ *   <li>Failover: {@code RedisFailoverCheck}, {@code RedisRecentReleases}, and {@code ReplicaWait} from the module
+ *       {@code redis-client}.
  *   <li>Guarantees: {@code RedisMonitor}, {@code RedisProbe}, {@code ClusterProbes}, {@code RedisGuarantees}.
  *   <li>Connections: {@code OwnConnections} or {@code SharedClientProvider} supplies a {@code RedisConnector} from the
  *       module {@code redis-client}, which hides the client library and the topology.

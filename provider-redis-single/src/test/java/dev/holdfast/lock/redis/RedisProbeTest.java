@@ -16,6 +16,7 @@ import dev.holdfast.lock.spi.LockBackend.Observed;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
@@ -61,7 +62,7 @@ class RedisProbeTest {
                 false,
                 RedisSettings.Tokens.CLOCK,
                 false,
-                0);
+                OptionalInt.empty());
         return new RedisGuarantees(probe, settings, RedisTopology.SINGLE, false).observed();
     }
 

@@ -34,8 +34,7 @@ public interface NodeConnector extends RedisConnector {
     }
 
     /**
-     * Sends commands on one connection, with no other command between them, as ASKING and WAIT require. A command that
-     * blocks must not delay other calls; only Holdfast's own connections are given such commands.
+     * Sends commands on one connection, with no other command between them, as ASKING requires.
      *
      * @param operation the name of the operation in messages
      * @param commands the name and the arguments of each command
@@ -52,4 +51,15 @@ public interface NodeConnector extends RedisConnector {
             throws BackendException, InterruptedException {
         return exchange(operation, commands, false, deadline);
     }
+
+    /** Like {@link #exchange}, but on a connection that no other call uses meanwhile, because WAIT blocks it. */
+    List<?> exchangeBlocking(String operation, List<byte[][]> commands, boolean priority, long deadline)
+            throws BackendException, InterruptedException;
+
+    /** Returns how many calls of {@link #exchangeBlocking} may run at a time; at least one. */
+    int blockingLimit();
+
+    /** Returns the server's name in messages. */
+    @Override
+    String toString();
 }

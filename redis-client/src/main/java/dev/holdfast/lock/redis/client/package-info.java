@@ -13,7 +13,8 @@
  *       JedisConnector}. The packages {@code lettuce} and {@code redisson} adapt their libraries to {@code
  *       async.AsyncConnector}. All three use {@code async.Subscriber}.
  *   <li><b>Several servers.</b> {@code topology.RoutedConnector} sends each request to the primary that {@code
- *       SentinelDiscovery} or {@code ClusterDiscovery} has found.
+ *       SentinelDiscovery} or {@code ClusterDiscovery} has found. {@code topology.ReplicaWait} makes a script wait for
+ *       that primary's replicas.
  *   <li><b>Background work.</b> {@code Alarm} and {@code SerialTask} run tasks that must survive errors.
  * </ul>
  */

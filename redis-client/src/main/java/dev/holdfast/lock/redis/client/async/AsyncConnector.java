@@ -12,26 +12,46 @@ import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Implements {@link NodeConnector} with an asynchronous client library, pipelining all requests on one connection. */
+/**
+ * Implements {@link NodeConnector} with an asynchronous client library. All requests share one pipelined connection,
+ * except that each blocking exchange has a connection to itself.
+ */
 public final class AsyncConnector implements NodeConnector {
+    private static final int BLOCKING_LIMIT = 16;
+
+    /** A connection that has been idle for longer is not used again, because a NAT or firewall may have dropped it. */
+    private static final long MAX_IDLE = Duration.ofSeconds(30).toNanos();
+
+    /** Holds one session at a time, and is given the next one when that has failed. */
+    private static final class Lane {
+        final AtomicReference<@Nullable CommandSession> session = new AtomicReference<>();
+        long idleSince;
+    }
+
     private final AsyncServer server;
     private final TimeSource time;
     private final long operationTimeout;
     private final Subscriber subscriber;
-    private final AtomicReference<@Nullable CommandSession> current = new AtomicReference<>();
+    private final Lane shared = new Lane();
 
-    /** The current session, and retired ones that still have callers. */
+    /** The idle lanes for blocking exchanges, most recently used first. */
+    private final Deque<Lane> idle = new ConcurrentLinkedDeque<>();
+
+    /** The sessions of the lanes, and retired ones that still have callers. */
     private final Set<CommandSession> sessions = ConcurrentHashMap.newKeySet();
 
     private volatile Runnable changeListener = () -> {};
@@ -52,7 +72,7 @@ public final class AsyncConnector implements NodeConnector {
     @Override
     public Reply run(RedisScript script, long deadline, byte[]... keysAndArguments)
             throws BackendException, InterruptedException {
-        return call(deadline, session -> {
+        return call(shared, deadline, session -> {
             Request request = session.sendScript(script, false, keysAndArguments);
             return reply(session, script, keysAndArguments, request, deadline);
         });
@@ -75,7 +95,7 @@ public final class AsyncConnector implements NodeConnector {
     @Override
     public List<Outcome> runEach(RedisScript script, List<byte[][]> calls, long deadline) throws InterruptedException {
         try {
-            return call(deadline, session -> pipeline(session, script, calls, deadline));
+            return call(shared, deadline, session -> pipeline(session, script, calls, deadline));
         } catch (BackendException e) {
             return Collections.nCopies(calls.size(), new Outcome(null, e));
         }
@@ -116,7 +136,33 @@ public final class AsyncConnector implements NodeConnector {
     @Override
     public List<?> exchange(String operation, List<byte[][]> commands, boolean priority, long deadline)
             throws BackendException, InterruptedException {
-        return call(deadline, session -> {
+        return exchange(shared, operation, commands, priority, deadline);
+    }
+
+    @Override
+    public List<?> exchangeBlocking(String operation, List<byte[][]> commands, boolean priority, long deadline)
+            throws BackendException, InterruptedException {
+        Lane lane = Objects.requireNonNullElseGet(idle.pollFirst(), Lane::new);
+        try {
+            CommandSession session = lane.session.get();
+            if (session != null && time.nanoTime() - lane.idleSince > MAX_IDLE) {
+                session.close();
+            }
+            return exchange(lane, operation, commands, priority, deadline);
+        } finally {
+            lane.idleSince = time.nanoTime();
+            idle.addFirst(lane);
+        }
+    }
+
+    @Override
+    public int blockingLimit() {
+        return BLOCKING_LIMIT;
+    }
+
+    private List<?> exchange(Lane lane, String operation, List<byte[][]> commands, boolean priority, long deadline)
+            throws BackendException, InterruptedException {
+        return call(lane, deadline, session -> {
             List<@Nullable Object> responses = new ArrayList<>();
             for (Request request : session.sendTogether(operation, commands, priority)) {
                 responses.add(session.await(request, deadline));
@@ -193,9 +239,9 @@ public final class AsyncConnector implements NodeConnector {
     }
 
     /** Runs a call, and retries it once on a new connection after a connection-specific error. */
-    private <T> T call(long deadline, Call<T> call) throws BackendException, InterruptedException {
+    private <T> T call(Lane lane, long deadline, Call<T> call) throws BackendException, InterruptedException {
         for (boolean retried = false; ; retried = true) {
-            CommandSession session = enter(deadline);
+            CommandSession session = enter(lane, deadline);
             try {
                 session.report();
                 return call.run(session);
@@ -218,16 +264,16 @@ public final class AsyncConnector implements NodeConnector {
     }
 
     /** Returns an open session, which the caller must leave. */
-    private CommandSession enter(long deadline) throws BackendException, InterruptedException {
+    private CommandSession enter(Lane lane, long deadline) throws BackendException, InterruptedException {
         // The caller is not bound to the failure of an attempt that began before its call.
         boolean mayRetry = true;
         while (!closed) {
             if (Deadlines.hasPassed(time, deadline)) {
                 throw RedisErrors.deadlinePassed(server.name());
             }
-            CommandSession session = current.get();
+            CommandSession session = lane.session.get();
             if (session == null || !session.enter()) {
-                session = open(session);
+                session = open(lane, session);
                 if (session == null) {
                     continue;
                 }
@@ -253,10 +299,10 @@ public final class AsyncConnector implements NodeConnector {
     }
 
     /** Starts a session and enters it, or returns null if another caller has replaced the previous one first. */
-    private @Nullable CommandSession open(@Nullable CommandSession previous) {
+    private @Nullable CommandSession open(Lane lane, @Nullable CommandSession previous) {
         CommandSession next =
                 new CommandSession(server, time, operationTimeout, () -> changeListener.run(), subscriber::reconnect);
-        if (!next.enter() || !current.compareAndSet(previous, next)) {
+        if (!next.enter() || !lane.session.compareAndSet(previous, next)) {
             return null;
         }
         sessions.removeIf(CommandSession::isClosed);
@@ -295,5 +341,10 @@ public final class AsyncConnector implements NodeConnector {
         subscriber.close();
         sessions.forEach(CommandSession::close);
         server.close();
+    }
+
+    @Override
+    public String toString() {
+        return server.name();
     }
 }

@@ -45,6 +45,11 @@ public interface ConnectionSource {
      */
     int exclusiveLimit();
 
+    /** Returns how many connections may be blocked in WAIT by callers, and as many again by renewals. */
+    default int blockingLimit() {
+        return exclusiveLimit();
+    }
+
     /** Sets the listener that runs after a connection fails and before a new connection is first borrowed. */
     void onConnectionChange(Runnable listener);
 

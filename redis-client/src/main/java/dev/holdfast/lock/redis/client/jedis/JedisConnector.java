@@ -176,6 +176,17 @@ public final class JedisConnector implements NodeConnector {
         });
     }
 
+    @Override
+    public List<?> exchangeBlocking(String operation, List<byte[][]> commands, boolean priority, long deadline)
+            throws BackendException, InterruptedException {
+        return exchange(operation, commands, priority, deadline);
+    }
+
+    @Override
+    public int blockingLimit() {
+        return Math.max(1, source.blockingLimit());
+    }
+
     private interface Checkout {
         JedisConnection get(long deadline) throws BackendException, InterruptedException;
     }
@@ -265,5 +276,10 @@ public final class JedisConnector implements NodeConnector {
         subscriber.close();
         sharedPipeline.close();
         source.close();
+    }
+
+    @Override
+    public String toString() {
+        return source.server();
     }
 }

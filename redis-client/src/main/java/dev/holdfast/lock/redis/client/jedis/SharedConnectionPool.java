@@ -19,6 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.apache.commons.pool2.impl.GenericObjectPool;
+import org.apache.commons.pool2.impl.GenericObjectPoolConfig;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.Jedis;
@@ -38,6 +39,9 @@ public final class SharedConnectionPool implements ConnectionSource {
     /** The initial send buffer of an unconfigured socket on Linux. */
     private static final int DEFAULT_SEND_BUFFER = 16 * 1024;
 
+    /** The size that is assumed for a pool without a limit. */
+    private static final int UNLIMITED_POOL_SIZE = 64;
+
     private final Supplier<? extends GenericObjectPool<?>> pool;
     private final Runnable onClose;
     private final String server;
@@ -48,7 +52,7 @@ public final class SharedConnectionPool implements ConnectionSource {
     private final Map<Connection, Set<RedisScript>> sentScripts = Collections.synchronizedMap(new WeakHashMap<>());
 
     private volatile Runnable changeListener = () -> {};
-    private volatile boolean smallPool;
+    private volatile int poolSize = GenericObjectPoolConfig.DEFAULT_MAX_TOTAL;
     private volatile boolean closed;
 
     /** Uses the client's pool, with the default name. */
@@ -146,7 +150,7 @@ public final class SharedConnectionPool implements ConnectionSource {
         Loan<?> loan = takeInBackground(deadline);
         try {
             int size = loan.pool.getMaxTotal();
-            smallPool = size >= 0 && size < 3;
+            poolSize = size < 0 ? UNLIMITED_POOL_SIZE : size;
             if (closed) {
                 throw RedisErrors.closed(server);
             }
@@ -304,7 +308,13 @@ public final class SharedConnectionPool implements ConnectionSource {
      */
     @Override
     public int exclusiveLimit() {
-        return smallPool || VirtualThreads.isCurrent() ? 0 : 1;
+        return poolSize < 3 || VirtualThreads.isCurrent() ? 0 : 1;
+    }
+
+    /** Leaves half of the pool while a replica is silent. */
+    @Override
+    public int blockingLimit() {
+        return poolSize / 4;
     }
 
     @Override

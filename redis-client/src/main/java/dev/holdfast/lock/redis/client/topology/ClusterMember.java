@@ -108,6 +108,20 @@ final class ClusterMember implements NodeConnector {
     }
 
     @Override
+    public List<?> exchangeBlocking(String operation, List<byte[][]> commands, boolean priority, long deadline)
+            throws BackendException, InterruptedException {
+        verify(false, priority, deadline);
+        List<?> responses = node.exchangeBlocking(operation, commands, priority, deadline);
+        verify(true, priority, deadline);
+        return responses;
+    }
+
+    @Override
+    public int blockingLimit() {
+        return node.blockingLimit();
+    }
+
+    @Override
     public void onConnectionChange(Runnable listener) {
         node.onConnectionChange(() -> {
             changes.incrementAndGet();

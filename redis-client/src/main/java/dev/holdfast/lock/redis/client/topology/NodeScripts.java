@@ -7,27 +7,40 @@ import dev.holdfast.lock.redis.client.RedisConnector.Outcome;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptRunner;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/**
- * Runs scripts on one server, preceded by ASKING or followed by WAIT where that is needed.
- *
- * @param replicas the number of replicas that must acknowledge a script's writes, or 0
- */
-record NodeScripts(int replicas, TimeSource time) {
+/** Runs scripts on one server, preceded by ASKING or followed by WAIT where that is needed. */
+record NodeScripts(ReplicaWait replicas, TimeSource time) {
     /** The calls that share one WAIT. Few enough for a socket's send buffer, so that a write never blocks. */
     private static final int CALLS_PER_WAIT = 32;
 
+    /** Returns a runner for a deployment with one address. */
+    ScriptRunner on(NodeConnector node) {
+        return new ScriptRunner() {
+            @Override
+            public Reply run(RedisScript script, long deadline, byte[]... call)
+                    throws BackendException, InterruptedException {
+                return NodeScripts.this.run(node, script, false, call, deadline);
+            }
+
+            @Override
+            public List<Outcome> runEach(RedisScript script, List<byte[][]> calls, long deadline)
+                    throws InterruptedException {
+                return NodeScripts.this.runEach(node, script, calls, deadline);
+            }
+        };
+    }
+
     Reply run(NodeConnector node, RedisScript script, boolean asking, byte[][] call, long deadline)
             throws BackendException, InterruptedException {
-        return replicas == 0 && !asking
+        return !asking && replicas.required(node, script, deadline) == 0
                 ? node.run(script, deadline, call)
                 : exchange(node, script, asking, List.<byte[][]>of(call), deadline)
                         .get(0);
@@ -36,8 +49,12 @@ record NodeScripts(int replicas, TimeSource time) {
     /** Runs the calls. With WAIT, several calls share one failure, although some of them may have taken effect. */
     List<Outcome> runEach(NodeConnector node, RedisScript script, List<byte[][]> calls, long deadline)
             throws InterruptedException {
-        if (replicas == 0) {
-            return node.runEach(script, calls, deadline);
+        try {
+            if (replicas.required(node, script, deadline) == 0) {
+                return node.runEach(script, calls, deadline);
+            }
+        } catch (BackendException e) {
+            return Collections.nCopies(calls.size(), new Outcome(null, e));
         }
         List<Outcome> outcomes = new ArrayList<>();
         while (outcomes.size() < calls.size()) {
@@ -84,31 +101,12 @@ record NodeScripts(int replicas, TimeSource time) {
             commands.add(evaluation(script, load && commands.size() == first, call));
         }
         long sentAt = time.nanoTime();
-        if (replicas > 0) {
-            // Half of the time, so that the response to WAIT arrives before the deadline. Zero would mean no limit.
-            long millis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(deadline - sentAt) / 2);
-            commands.add(command("WAIT", Integer.toString(replicas), Long.toString(millis)));
-        }
-        List<?> responses = exchange(node, script, commands, deadline);
-        if (replicas > 0) {
-            requireAcknowledged(script, Queries.integer(responses.get(responses.size() - 1)));
-        }
+        List<?> responses = replicas.required(node, script, deadline) == 0
+                ? node.exchange(script.toString(), commands, script.hasPriority(), deadline)
+                : replicas.exchange(node, script, commands, deadline);
         return responses.subList(first, first + calls.size()).stream()
                 .map(value -> new Reply(value, sentAt))
                 .toList();
-    }
-
-    private List<?> exchange(NodeConnector node, RedisScript script, List<byte[][]> commands, long deadline)
-            throws BackendException, InterruptedException {
-        try {
-            return node.exchange(script.toString(), commands, script.hasPriority(), deadline);
-        } catch (BackendException e) {
-            // A primary that is demoted during WAIT responds with UNBLOCKED, after the script has run.
-            if (RedisErrors.errorResponse(e).matches("(?s)UNBLOCKED.*|ERR WAIT.*")) {
-                throw new BackendException(BackendException.Kind.UNCLEAR, String.valueOf(e.getMessage()), e);
-            }
-            throw e;
-        }
     }
 
     private static byte[][] evaluation(RedisScript script, boolean withSource, byte[][] call) {
@@ -116,16 +114,5 @@ record NodeScripts(int replicas, TimeSource time) {
             command(withSource ? "EVAL" : "EVALSHA")[0], withSource ? script.source() : script.sha(), script.keys()
         };
         return Stream.concat(Arrays.stream(head), Arrays.stream(call)).toArray(byte[][]::new);
-    }
-
-    /** Reports a shortfall as an unknown outcome, so that the engine undoes a grant and does not extend a lease. */
-    private void requireAcknowledged(RedisScript script, int acknowledged) throws BackendException {
-        if (acknowledged < replicas) {
-            throw new BackendException(
-                    BackendException.Kind.UNCLEAR,
-                    "Only " + acknowledged + " of " + replicas + " required replicas acknowledged " + script
-                            + " in time; check the replicas, or lower wait-replicas",
-                    null);
-        }
     }
 }

@@ -5,7 +5,6 @@ import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisScript;
 import dev.holdfast.lock.redis.client.RedisTopology;
-import dev.holdfast.lock.redis.client.ScriptRunner;
 import dev.holdfast.lock.redis.client.ServerInfo;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
@@ -42,7 +41,7 @@ public final class RoutedConnector implements RedisConnector {
         this.topology = topology;
         this.time = time;
         router = new Router(discovery, address -> connect(nodes, address, discovery), time, new Changes());
-        scripts = new ScriptRouter(router, 0, time);
+        scripts = with(new NodeScripts(new ReplicaWait(0, time), time));
         subscriptions = new RoutedSubscriptions(router, time, operationTimeout);
     }
 
@@ -97,13 +96,6 @@ public final class RoutedConnector implements RedisConnector {
                 RedisTopology.SENTINEL, new SuppliedPrimary(currentPrimary), nodes, time, operationTimeout);
     }
 
-    /** Returns a connector to one address, for use with {@link #awaitingReplicas}. */
-    public static RoutedConnector single(
-            InetSocketAddress server, NodeConnector.Factory nodes, TimeSource time, long operationTimeout) {
-        return new RoutedConnector(
-                RedisTopology.SINGLE, new SuppliedPrimary(() -> server), nodes, time, operationTimeout);
-    }
-
     private NodeConnector connect(NodeConnector.Factory nodes, InetSocketAddress address, Discovery discovery) {
         NodeConnector node = discovery instanceof ClusterDiscovery cluster
                 ? new ClusterMember(nodes.create(address), address, cluster, router::latest, time)
@@ -130,12 +122,9 @@ public final class RoutedConnector implements RedisConnector {
         }
     }
 
-    /**
-     * Returns a runner that follows each script with WAIT. If fewer replicas acknowledge in time, the script's outcome
-     * is unknown.
-     */
-    public ScriptRunner awaitingReplicas(int replicas) {
-        return new ScriptRouter(router, replicas, time);
+    /** Returns a runner that uses this connector's routes. */
+    ScriptRouter with(NodeScripts nodeScripts) {
+        return new ScriptRouter(router, nodeScripts, time);
     }
 
     @Override

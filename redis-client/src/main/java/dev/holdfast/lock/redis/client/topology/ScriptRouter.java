@@ -49,9 +49,9 @@ final class ScriptRouter implements ScriptRunner {
     private final NodeScripts scripts;
     private final TimeSource time;
 
-    ScriptRouter(Router router, int replicas, TimeSource time) {
+    ScriptRouter(Router router, NodeScripts scripts, TimeSource time) {
         this.router = router;
-        this.scripts = new NodeScripts(replicas, time);
+        this.scripts = scripts;
         this.time = time;
     }
 
