@@ -21,7 +21,7 @@ public final class Bench {
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
             --only   measures only these workloads: few, few_remote, few_slow_disk, keys, keys_times_ten, pods,
-                     pods_slow_disk, hot, single, group, permits, reads
+                     pods_slow_disk, hot, single, group, permits, reads, replicated
             A complete run updates docs/benchmarks.md; any other run writes to bench/target/results.""";
 
     private static final int ROUNDS = 5;
@@ -60,6 +60,10 @@ public final class Bench {
                 workloads.stream().allMatch(workload -> suite.peers(workload).isEmpty()));
         Bench bench = new Bench(Duration.ofMillis(quick ? 200 : 500), workloads);
         boolean complete = backends.isEmpty() && !quick && bench.measuresEverything();
+        if (backends.isEmpty() && workloads.contains(ReplicatedThroughput.WORKLOAD)) {
+            bench.log("locks that wait for a Redis replica");
+            ReplicatedThroughput.measure(ROUNDS, bench.duration, bench.results);
+        }
         bench.run(suites, existing, memory, failover, Path.of(complete ? "docs" : "bench/target/results"));
         System.exit(bench.results.violations() == 0 ? 0 : 1);
     }

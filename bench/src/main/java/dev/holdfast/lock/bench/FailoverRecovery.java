@@ -44,13 +44,15 @@ final class FailoverRecovery {
         }
     }
 
+    static final Setup SENTINEL = setup(
+            "redis-sentinel",
+            RedisSentinels::start,
+            (config, seeds) -> config.useSentinelServers()
+                    .setMasterName(RedisSentinels.MASTER)
+                    .addSentinelAddress(seeds));
+
     static final List<Setup> SETUPS = List.of(
-            setup(
-                    "redis-sentinel",
-                    RedisSentinels::start,
-                    (config, seeds) -> config.useSentinelServers()
-                            .setMasterName(RedisSentinels.MASTER)
-                            .addSentinelAddress(seeds)),
+            SENTINEL,
             setup(
                     "redis-cluster",
                     RedisCluster::start,

@@ -98,7 +98,7 @@ record Peer(String name, Map<String, String> options, Opener opener) {
         return IntStream.range(0, Workload.GROUP_SIZE).mapToObj(i -> group + "-" + i);
     }
 
-    private static LockRequest request(String name) {
+    static LockRequest request(String name) {
         return LockRequest.of(name).lease(LEASE).waitUpTo(Duration.ofMinutes(1));
     }
 

@@ -178,6 +178,13 @@ final class Report {
                 null,
                 List.of(Metric.HEAP, Metric.THREADS, Metric.CONNECTIONS, Metric.RENEWAL_LOAD));
         table("The holder's process is killed", backends, null, List.of(Metric.RECOVERY));
+        Map<Peer, String> replicated = new LinkedHashMap<>();
+        ReplicatedThroughput.PEERS.forEach(peer -> replicated.put(peer, FailoverRecovery.SENTINEL.name()));
+        table(
+                "Each grant waits for a Redis replica",
+                replicated,
+                ReplicatedThroughput.WORKLOAD,
+                List.of(Metric.THROUGHPUT, Metric.ACQUIRE_P50, Metric.ACQUIRE_P99, Metric.CPU));
         table("A Redis primary is killed", backends, null, List.of(Metric.FAILOVER));
         table("Engine overhead per acquire and release", backends, null, List.of(Metric.NANOS, Metric.ALLOCATED));
     }

@@ -75,6 +75,9 @@ interface Suite {
 
     /** Returns everything that is measured on a workload. */
     default List<Peer> peers(Workload workload) {
+        if (workload == ReplicatedThroughput.WORKLOAD) {
+            return List.of();
+        }
         if (workload.hasSlowDisk()) {
             return slowDiskLocks();
         }

@@ -27,7 +27,9 @@ enum Workload {
     /** A few instances whose threads share the permits of one semaphore. */
     PERMITS("permits", 4, 16, 2, Names.SHARED),
     /** A few instances whose threads share one read-write lock, and mostly read. */
-    READS("reads", 4, 8, 1, Names.SHARED);
+    READS("reads", 4, 8, 1, Names.SHARED),
+    /** One instance whose threads take free locks that a Redis replica acknowledges. */
+    REPLICATED("replicated", 1, 16, 0, Names.UNIQUE);
 
     /** The share of the calls of {@link #READS} that read. */
     static final int READ_PERCENT = 95;
@@ -85,7 +87,7 @@ enum Workload {
         return switch (this) {
             // Holdfast's time slices must end within the run, or the run would not include the queue.
             case PERMITS -> standard.multipliedBy(8);
-            case READS, GROUP -> standard.multipliedBy(4);
+            case READS, GROUP, REPLICATED -> standard.multipliedBy(4);
             default -> standard;
         };
     }

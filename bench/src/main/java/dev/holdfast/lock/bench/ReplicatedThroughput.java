@@ -1,0 +1,90 @@
+package dev.holdfast.lock.bench;
+
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.redis.JedisLockProvider;
+import dev.holdfast.lock.redis.LettuceLockProvider;
+import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.lock.testing.redis.RedisSentinels;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.RedisSentinelClient;
+
+/** Measures free locks on a healthy Sentinel deployment, where each grant waits for the replica. */
+final class ReplicatedThroughput {
+    static final Workload WORKLOAD = Workload.REPLICATED;
+
+    static final List<Peer> PEERS = List.of(
+            new Peer("Holdfast, `wait-replicas=auto`", sentinels -> {
+                LockClient locks = LockProviders.open(
+                        sentinels.toBuilder().option("wait-replicas", "auto").build());
+                return new Peer.Client(name -> locks.acquire(Peer.request(name)), locks);
+            }),
+            new Peer("Holdfast, the same on Lettuce", sentinels -> {
+                RedisURI.Builder uri = RedisURI.builder().withSentinelMasterId(RedisSentinels.MASTER);
+                sentinels.hosts(0).forEach(host -> uri.withSentinel(host.getHostString(), host.getPort()));
+                RedisClient lettuce = RedisClient.create();
+                return onClient(LettuceLockProvider.on(lettuce, uri.build()), lettuce);
+            }),
+            new Peer("Holdfast, the same on a Jedis pool of 8", sentinels -> {
+                RedisSentinelClient jedis = RedisSentinelClient.builder()
+                        .masterName(RedisSentinels.MASTER)
+                        .sentinels(sentinels.hosts(0).stream()
+                                .map(host -> new HostAndPort(host.getHostString(), host.getPort()))
+                                .collect(Collectors.toSet()))
+                        .build();
+                return onClient(JedisLockProvider.on(jedis), jedis);
+            }),
+            FailoverRecovery.SENTINEL.redisson());
+
+    private static final int WARM_UP_RUNS = 20;
+
+    private ReplicatedThroughput() {}
+
+    private static Peer.Client onClient(LockProvider provider, AutoCloseable library) {
+        LockClient locks = LockClient.open(provider, LockOptions.parse("redis://?wait-replicas=auto"));
+        return new Peer.Client(name -> locks.acquire(Peer.request(name)), () -> {
+            locks.close();
+            library.close();
+        });
+    }
+
+    /** Lets the peers take turns. The first round only warms up the JIT compiler. */
+    static void measure(int rounds, Duration duration, Results results) throws Exception {
+        List<Peer.Client> clients = new ArrayList<>();
+        try (RedisSentinels servers = RedisSentinels.start();
+                RedisStats stats = new RedisStats(
+                        LockOptions.parse("redis://" + servers.primary().hostAndPort()))) {
+            try {
+                for (Peer peer : PEERS) {
+                    clients.add(peer.opener().open(LockOptions.parse(servers.uri())));
+                }
+                for (int round = 0; round <= rounds; round++) {
+                    for (Peer peer : PEERS) {
+                        Map<Metric, Double> metrics = new LoadRun(WORKLOAD, "replicated-" + System.nanoTime())
+                                .measure(
+                                        List.of(clients.get(PEERS.indexOf(peer))),
+                                        stats,
+                                        round == 0
+                                                ? duration.multipliedBy(WARM_UP_RUNS)
+                                                : WORKLOAD.runLength(duration));
+                        if (round > 0) {
+                            results.add(peer, WORKLOAD, metrics);
+                        }
+                    }
+                }
+            } finally {
+                for (Peer.Client client : clients) {
+                    client.close();
+                }
+            }
+        }
+    }
+}
