@@ -59,9 +59,9 @@ final class ReplicatedThroughput {
     /** Lets the peers take turns. The first round only warms up the JIT compiler. */
     static void measure(int rounds, Duration duration, Results results) throws Exception {
         List<Peer.Client> clients = new ArrayList<>();
-        try (RedisSentinels servers = RedisSentinels.start();
-                RedisStats stats = new RedisStats(
-                        LockOptions.parse("redis://" + servers.primary().hostAndPort()))) {
+        try (RedisSentinels servers = RedisSentinels.start()) {
+            RedisStats stats = new RedisStats(
+                    LockOptions.parse("redis://" + servers.primary().hostAndPort()));
             try {
                 for (Peer peer : PEERS) {
                     clients.add(peer.opener().open(LockOptions.parse(servers.uri())));
@@ -81,6 +81,7 @@ final class ReplicatedThroughput {
                     }
                 }
             } finally {
+                stats.close();
                 for (Peer.Client client : clients) {
                     client.close();
                 }
