@@ -41,7 +41,7 @@ FILENAME == ARGV[2] {
 }
 
 # JUnit reports the TCK checks of other tiers as skipped.
-/<skipped message="(TIER|ENGINE|SOAK): / { skipped-- }
+/<skipped message="((TIER|ENGINE|SOAK): |not selected by )/ { skipped-- }
 /<skipped/ && /(NO_HOOK|NOT_INJECTABLE): / { not_injected[module, class]++ }
 
 # A test that this machine cannot run says so in its reason.

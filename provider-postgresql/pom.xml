@@ -15,6 +15,8 @@
     <!-- The tests mostly wait, so more of them run in parallel. -->
     <tests.classes>4</tests.classes>
     <tests.servers>3</tests.servers>
+    <!-- The regression tier runs every family of checks on this backend. -->
+    <holdfast.tck.only />
   </properties>
 
   <dependencies>

@@ -75,7 +75,8 @@ class GuaranteesIT {
             Path reports = Markdown.ROOT.resolve("provider-" + place[0] + "/target/holdfast-tck");
             assumeTrue(Files.isDirectory(reports), () -> "The TCK has not run: missing " + reports);
             Path report;
-            try (var files = Files.list(reports)) {
+            // A run of selected families writes to a subdirectory.
+            try (var files = Files.walk(reports)) {
                 report = files.filter(file -> file.toString().endsWith("." + place[1] + ".json"))
                         .findFirst()
                         .orElseThrow();

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Properties;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,6 +61,7 @@ class HolderProcessIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"lock", "permits"})
+    @Tag("full")
     void tenThousandAsynchronousWaitersNeedFewThreadsAndLittleHeap(String kind) throws Exception {
         Properties cost = new Properties();
         cost.load(new StringReader(run(ManyWaitersProgram.class, "64m", kind)));

@@ -27,6 +27,7 @@ import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -181,6 +182,7 @@ class RealTimeIT {
     }
 
     @Test
+    @Tag("full")
     void unusedLocksCostNoMemory() throws Exception {
         int names = 500_000;
         try (LockClient client = LockProviders.open("memory://names")) {

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks that concurrent callers share transactions and leases, and that none of them affects another. */
@@ -165,6 +166,7 @@ class EtcdBatchingIT extends SingleMemberFixture {
     }
 
     @Test
+    @Tag("full")
     void leasesOfManyConcurrentHoldsAreAllReused() throws Exception {
         LockBackend backend = clients.backend(new EtcdLockProvider(), server.options("?lock-delay=false"));
         List<Hold> first = acquireAll(backend, "burst", 50);

@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Checks which resources closing a client frees. */
 class EtcdCloseIT extends SingleMemberFixture {
     @Test
+    @Tag("full")
     void closeLeavesNoKeysWatchesConnectionsOrThreads() throws Exception {
         long keys = server.keys();
         Set<Thread> before = Thread.getAllStackTraces().keySet();

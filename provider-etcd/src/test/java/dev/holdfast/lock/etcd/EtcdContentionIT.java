@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks delays and server load while many callers contend for one lock. */
+@Tag("full")
 class EtcdContentionIT extends SingleMemberFixture {
     @Test
-    @Tag("full")
     void clientsTakeTurnsWithoutStallsOnASlowNetwork() throws Exception {
         int clientCount = Profile.current().rounds(8, 20);
         Duration length = Duration.ofSeconds(Profile.current().rounds(4, 60));

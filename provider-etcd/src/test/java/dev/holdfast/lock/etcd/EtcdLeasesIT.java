@@ -32,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks the length, renewal, reuse and revocation of etcd leases. */
@@ -85,6 +86,7 @@ class EtcdLeasesIT extends SingleMemberFixture {
     }
 
     @Test
+    @Tag("full")
     void leaseSurvivesAConnectionResetAndARestart() throws Exception {
         try (TestCluster own = TestCluster.of(1)) {
             LinkRoute route = clients.route(own.nodes());

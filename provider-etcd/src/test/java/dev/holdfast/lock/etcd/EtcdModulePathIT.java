@@ -10,10 +10,12 @@ import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs a modular application with the packaged provider, and with no flag other than the module path. */
+@Tag("full")
 class EtcdModulePathIT {
     /** Matches the provider and its run-time dependencies on the test class path. */
     private static final Pattern RUNTIME = Pattern.compile("(holdfast-(lock-api|provider-etcd)|jetcd|grpc|netty|vertx"

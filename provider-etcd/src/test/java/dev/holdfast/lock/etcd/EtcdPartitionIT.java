@@ -20,9 +20,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks holders that are partitioned from a three-member cluster, or whose member is. */
+@Tag("full")
 class EtcdPartitionIT extends ThreeMemberFixture {
     @Test
-    @Tag("full")
     void partitionedHolderLosesItsLeaseBeforeTheNextGrant() throws Exception {
         LinkRoute route = clients.route(cluster.nodes());
         LockClient a = clients.open(route, "operation-timeout=1s");
@@ -45,7 +45,6 @@ class EtcdPartitionIT extends ThreeMemberFixture {
     }
 
     @Test
-    @Tag("full")
     void holderSwitchesAwayFromAPartitionedMember() throws Exception {
         LinkRoute route = clients.route(cluster.nodes());
         LockClient a = clients.open(route, "operation-timeout=1s");

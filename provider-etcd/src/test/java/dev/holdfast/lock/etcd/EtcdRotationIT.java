@@ -36,6 +36,7 @@ import org.testcontainers.images.builder.Transferable;
 
 /** Checks that holders and waiters outlive a new password and new certificates, with reset connections. */
 @Timeout(120)
+@Tag("full")
 class EtcdRotationIT {
     private static final LockRequest LOCK = LockRequest.of("x").lease(Duration.ofSeconds(6));
 
@@ -143,7 +144,6 @@ class EtcdRotationIT {
     }
 
     @Test
-    @Tag("full")
     void holderOutlivesANewAuthorityOnBothSides() throws Exception {
         CertificateAuthority old = CertificateAuthority.create(dir, "old");
         CertificateAuthority next = CertificateAuthority.create(dir, "next");

@@ -16,9 +16,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that many waiters leave connections for other work. */
+@Tag("full")
 class MySqlConnectionLimitIT {
     private final TestServer server = TestServer.shared();
 

@@ -15,6 +15,7 @@ import java.net.URL;
 import java.net.URLClassLoader;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -53,6 +54,7 @@ class MySqlDeploymentIT {
     }
 
     @Test
+    @Tag("full")
     void closedClientLeavesNoReferenceToItsClassLoader() throws Exception {
         String uri = TestServer.shared().uri();
         WeakReference<ClassLoader> undeployed =

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.testcontainers.images.builder.Transferable;
 
 /** Tests servers that restart with another configuration, or without their latest commits. */
+@Tag("full")
 class MySqlRestartIT {
     @Test
     void firstGrantAfterARestartUsesAProbeOfTheNewProcess() throws Exception {
@@ -40,7 +41,6 @@ class MySqlRestartIT {
 
     /** Aurora readers set only this variable. */
     @Test
-    @Tag("full")
     void innodbReadOnlyServerIsRefused() throws Exception {
         try (TestServer server = TestServer.with();
                 LockClient openedBefore = open(server.options().option("fencing", "none"))) {

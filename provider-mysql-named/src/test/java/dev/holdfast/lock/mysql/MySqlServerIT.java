@@ -28,6 +28,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -55,6 +56,7 @@ class MySqlServerIT {
 
     /** the counter is committed and synced before a lease is returned. */
     @Test
+    @Tag("full")
     void tokensRiseAcrossCrashes() throws Exception {
         try (LockClient a = open(Require.correctness());
                 LockClient b = open()) {
@@ -199,6 +201,7 @@ class MySqlServerIT {
     /** The old primary keeps its connections, while its address leads to a new one that lacks its locks. */
     @ParameterizedTest
     @ValueSource(strings = {"counter", "none"})
+    @Tag("full")
     void clientFollowsTheAddressToANewPrimary(String fencing) throws Exception {
         AtomicBoolean moved = new AtomicBoolean();
         TestServer next = TestServer.second();

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -174,6 +175,7 @@ class MySqlSessionsIT {
 
     /** the option {@code sessions} bounds the number of sessions, and every lock stays exclusive. */
     @Test
+    @Tag("full")
     void manyHoldsShareFewSessions() throws Exception {
         int count = Profile.current().rounds(300, 10_000);
         try (LockClient a = open(server.options().option("sessions", "3"));

@@ -46,6 +46,7 @@ import redis.clients.jedis.JedisPubSub;
 /** Tests a Cluster whose addresses hang, change, or come to mean another Cluster. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.SAME_THREAD)
+@Tag("full")
 class ClusterAddressesIT {
     private static final LockRequest X = LockRequest.of("x").lease(Duration.ofMinutes(10));
 
@@ -146,7 +147,6 @@ class ClusterAddressesIT {
     }
 
     @Test
-    @Tag("full")
     void aLettuceClientThatNeverConnectedLocksBesideAHangingShard() throws Exception {
         RedisProcess hanging = cluster.primaries().get(0);
         String healthy = lockOn(cluster.primaries().get(1));
@@ -242,7 +242,6 @@ class ClusterAddressesIT {
     }
 
     @Test
-    @Tag("full")
     void aClientThatAnOutageLedToAnotherClusterReturns() throws Exception {
         clients.open(cluster.uri()).acquire(X);
         try (MovableAddress reused = new MovableAddress(cluster.seeds().get(2).port())) {
@@ -291,7 +290,6 @@ class ClusterAddressesIT {
     }
 
     @Test
-    @Tag("full")
     void aNewClusterBehindTheConfiguredNameEndsTheLeases() throws Exception {
         try (MovableAddress name = new MovableAddress(cluster.seeds().get(0).port());
                 LoggedWarnings warnings = new LoggedWarnings()) {
@@ -310,7 +308,6 @@ class ClusterAddressesIT {
     }
 
     @Test
-    @Tag("full")
     void anotherClusterAtAnAddressThatWasNotConfiguredIsNeverUsed() throws Exception {
         try (MovableAddress name = new MovableAddress(cluster.seeds().get(0).port())) {
             LockClient client = clients.open(uri(name));
@@ -324,7 +321,6 @@ class ClusterAddressesIT {
     }
 
     @ParameterizedTest
-    @Tag("full")
     @ValueSource(strings = {"URI", "Lettuce", "Redisson", "RedisClusterClient"})
     void aLeaseSurvivesWhenAllMembersGetNewAddresses(String type) throws Exception {
         try (MovableAddress name = new MovableAddress(other.port());

@@ -257,6 +257,7 @@ class RedisClusterIT extends ReplicatedRedisChecks<RedisCluster> {
     /** Tokens come from the counter alone, so a counter that was left behind would lower them. */
     @ParameterizedTest
     @ValueSource(strings = {"fair=false", "fair=true", "wait-replicas=1", "layout=redisson"})
+    @Tag("full")
     void reshardingUnderLoadLosesNoLockAndNoWaiter(String option) throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         AtomicInteger holders = new AtomicInteger();

@@ -26,6 +26,7 @@ class RedisHolderIT {
     }
 
     @Test
+    @Tag("full")
     void aFullHeapEndsNoRenewalForGood() throws Exception {
         HolderScenario.FULL_HEAP.assertSurvived(server.uri());
     }
@@ -39,6 +40,7 @@ class RedisHolderIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"pool-size=1", "pool-size=16", "RedisClient", "Lettuce", "Redisson"})
+    @Tag("full")
     void theClientRecoversFromFailingTasks(String transport) throws Exception {
         run(TransportScenario.FAILING_TASKS, transport);
     }

@@ -7,10 +7,12 @@ import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
 /** Tests the memory use and the exit of a process that uses locks. */
+@Tag("full")
 class RedisProcessIT {
     private final TestServer server = TestServer.shared();
 

@@ -161,6 +161,7 @@ class RedisWaitingIT {
     }
 
     @Test
+    @Tag("full")
     void manyFailedWaitsLeaveNothingAtTheServer() throws Exception {
         LockClient b = client();
         LockClient a = client();

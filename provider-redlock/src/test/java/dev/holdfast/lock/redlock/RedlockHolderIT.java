@@ -13,6 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Trouble in the holder's own process does not cost it a lock unnoticed. */
+@Tag("full")
 class RedlockHolderIT extends SharedNodes {
     @BeforeAll
     static void start() {
@@ -25,7 +26,6 @@ class RedlockHolderIT extends SharedNodes {
                 .toList();
     }
 
-    @Tag("full")
     @ParameterizedTest
     @EnumSource
     void theHolderSurvives(HolderScenario scenario) throws Exception {

@@ -131,6 +131,7 @@ class RedlockLossIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void withoutThreeOfFiveNothingIsGrantedAndTheSameClientWorksAfterwards() throws Exception {
         try (LockClient a = servers.client();
                 LockClient b = servers.client()) {

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
@@ -104,6 +105,7 @@ class RedlockOperationsIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void readOnlyNodesAreRetriedWithinTheWait() throws Exception {
         try (RedisNodes own = RedisNodes.of(3);
                 LockClient client = own.client("max-lease=1s")) {

@@ -16,6 +16,7 @@ import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientType;
@@ -62,6 +63,7 @@ class RedlockProbeIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void aClaimFallsAndRecoversWithoutAReconnect() throws Exception {
         LockClient client = links.client();
         assertThat(survives(client, Fault.MEMORY_PRESSURE)).isTrue();
@@ -87,6 +89,7 @@ class RedlockProbeIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void aReplicaThatIsAwayOrWasPromotedMakesFailoverPossible() throws Exception {
         assertThat(survives(links.client(), Fault.FAILOVER)).isTrue();
         try {

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
@@ -95,6 +96,7 @@ class RedlockRestartIT extends SharedNodes {
 
     /** Shows that the scenario is dangerous: a clock jump ends the guard early. */
     @Test
+    @Tag("full")
     void withoutTheGuardThereAreTwoHolders() throws Exception {
         try (LockClient contender = servers.client()) {
             Lease held = holdOnTwoNodesAndRestartOneEmpty();
@@ -130,6 +132,7 @@ class RedlockRestartIT extends SharedNodes {
     }
 
     @Test
+    @Tag("full")
     void theExceptionSaysWhenEachNodeVotesAgain() throws Exception {
         restart(0);
         restart(1);

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.testcontainers.images.builder.Transferable;
 
 /** Nodes that require TLS, a client certificate and a password. */
+@Tag("full")
 class RedlockSecurityIT {
     /** The permissions that the manual lists. */
     static final String ACL =
@@ -150,7 +151,6 @@ class RedlockSecurityIT {
     }
 
     @Test
-    @Tag("full")
     void aNodeWithAnExpiredCertificateCountsAsDown() throws Exception {
         List<Node> nodes = secured(ours.issue("good", "localhost"), ours.issueExpired("over", "localhost"), ours);
         try (LockClient client = open(nodes, tls(ours, ours.issue("member", "client")))) {

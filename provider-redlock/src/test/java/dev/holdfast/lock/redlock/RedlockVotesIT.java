@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -40,6 +41,7 @@ class RedlockVotesIT extends SharedNodes {
      */
     @ParameterizedTest
     @ValueSource(ints = {3, 5})
+    @Tag("full")
     void grantedExactlyWhenAQuorumIsFree(int count) throws Exception {
         RedisNodes group = RedisNodes.shared(count);
         boolean full = Profile.current() == Profile.FULL;

@@ -10,11 +10,13 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests that calls that time out cannot create znodes faster than the server deletes them (rule X7). */
 @Timeout(120)
+@Tag("full")
 class ZooKeeperCleanupBacklogIT extends SingleServerFixture {
     @Test
     void noZnodeIsCreatedWhileTheServerIsBehindWithTheCleanup() throws Exception {

@@ -40,6 +40,7 @@ import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -72,6 +73,7 @@ class ZooKeeperLockIT extends SingleServerFixture {
     }
 
     @Test
+    @Tag("full")
     void manyLocksLeaveNoNodes() throws Exception {
         long before = metric("zk_znode_count");
         int threads = 16;
@@ -112,6 +114,7 @@ class ZooKeeperLockIT extends SingleServerFixture {
     }
 
     @Test
+    @Tag("full")
     void handoffCostIsIndependentOfTheQueueLength() throws Exception {
         double few = packetsPerGrant(5);
         double many = packetsPerGrant(25);

@@ -105,6 +105,7 @@ class ZooKeeperParentCleanupIT {
     }
 
     @Test
+    @Tag("full")
     void sweepsResumeAfterATimerAndATaskWereRefused() throws Exception {
         FaultyTime time = new FaultyTime();
         // The heartbeat of this session is too slow to be refused in the cleaner's place.
@@ -132,6 +133,7 @@ class ZooKeeperParentCleanupIT {
     }
 
     @Test
+    @Tag("full")
     void closingDeletesTheRemainingParents() throws Exception {
         try (LockClient client = open("closing")) {
             lockNewNames(client);

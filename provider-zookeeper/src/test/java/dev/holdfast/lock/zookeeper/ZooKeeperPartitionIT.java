@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests holders that are partitioned from the ensemble, or whose server is. */
 @Timeout(150)
+@Tag("full")
 class ZooKeeperPartitionIT extends EnsembleFixture {
     private static final int LOCKS = 50;
 
@@ -35,7 +36,6 @@ class ZooKeeperPartitionIT extends EnsembleFixture {
     }
 
     @Test
-    @Tag("full")
     void partitionedClientLosesItsLeasesBeforeTheNextGrant() throws Exception {
         try (Link link = Link.to(() -> ensemble.follower().address())) {
             assertLossPrecedesNextGrant(
@@ -62,7 +62,6 @@ class ZooKeeperPartitionIT extends EnsembleFixture {
     }
 
     @Test
-    @Tag("full")
     void clientOfAPausedFollowerLosesItsLeasesBeforeTheNextGrant() throws Exception {
         Node follower = ensemble.follower();
         assertLossPrecedesNextGrant(

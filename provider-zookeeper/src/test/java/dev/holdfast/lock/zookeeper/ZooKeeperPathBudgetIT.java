@@ -20,6 +20,7 @@ import java.util.List;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -164,6 +165,7 @@ class ZooKeeperPathBudgetIT extends SingleServerFixture {
 
     /** A server cannot read an oversized close-session transaction back from its log, and fails to start. */
     @Test
+    @Tag("full")
     void serverRestartsAfterAFullSessionEndsWithDefaultSettings() throws Exception {
         // A long namespace fills the session with a few hundred locks.
         String namespace = "n".repeat(5000);
