@@ -1,0 +1,1 @@
+INSERT INTO holdfast_fence (lock_key, claim_id) VALUES ('08ed8e38fa87fa528c2f518603ffb1259bcb7cff76b77d95608b3ab8cb18592f', 'old.1'), ('9663298eb8e295496b7a160433318886120b3ce07b746ef4ba60bfb1c0b5bf59', 'old.2');
