@@ -94,10 +94,10 @@ public final class Lease implements AutoCloseable {
      * Returns whether the lock is still held, judged by this process's monotonic clock. Does not block and sends no
      * request. Once false, the result stays false.
      *
-     * <p>So that a loop on this method ends, it also returns false once the client begins to {@linkplain
-     * LockClient#close() close}, if a blocking acquire returned the lease and it has no loss listener and no {@link
-     * LockRequest#awaitOnClose}. That lease is still renewed, as {@link #state()} and {@link #ensureHeld()} show.
-     * Release a lease whatever this method returns.
+     * <p>So that a loop on this method ends, it also returns false once the client has been {@linkplain
+     * LockClient#close() closing} for half of the close timeout or for 5 s, if a blocking acquire returned the lease and
+     * it has no loss listener and no {@link LockRequest#awaitOnClose}. That lease is still renewed, as {@link #state()}
+     * and {@link #ensureHeld()} show. Release a lease whatever this method returns.
      */
     public boolean isHeld() {
         return state() == LeaseState.HELD && !(handle instanceof LeaseHandle granted && granted.isAskedToStop());

@@ -13,6 +13,7 @@ import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** C2 and S9: closing a client while application code holds its locks. */
@@ -370,10 +371,11 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void aLoopOnAPlainLeaseEndsAndKeepsItsLockUntilTheRelease() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"5s, 2500", "8s, 4000", "1m, 5000"})
+    void aLoopOnAPlainLeaseEndsHalfwayAndKeepsItsLockUntilTheRelease(String timeout, int endMillis) throws Exception {
         timed(() -> {
-            LockClient client = open("close-timeout", "1m");
+            LockClient client = open("close-timeout", timeout);
             CompletableFuture<Boolean> closing;
             try (Lease lease = client.acquire(X.lease(s(1)));
                     Lease awaited = client.acquire(LockRequest.of("y").awaitOnClose())) {
@@ -381,15 +383,15 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                 while (lease.isHeld()) {
                     time.sleep(ms(100));
                 }
-                assertThat(since(0)).isLessThanOrEqualTo(ms(100));
-                assertThat(isTakenAfter(s(3))).isTrue();
+                assertThat(since(0)).isBetween(ms(endMillis), ms(endMillis + 100));
+                assertThat(isTakenAfter(s(2))).isTrue();
                 assertThat(awaited.isHeld()).isTrue();
                 lease.checkpoint(ms(100));
                 lease.onLost(loss -> {});
                 assertThat(lease.isHeld()).as("stays false").isFalse();
             }
             join(closing);
-            assertThat(since(0)).isLessThan(ms(3200));
+            assertThat(since(0)).isLessThan(ms(endMillis + 2200));
             assertThat(server.size()).isZero();
         });
     }

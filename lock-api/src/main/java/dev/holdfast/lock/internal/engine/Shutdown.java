@@ -39,6 +39,9 @@ final class Shutdown {
     /** The wait for plain leases ends this much earlier for each lock, so that thousands can still be released. */
     private static final long TIME_PER_RELEASE = Duration.ofMillis(1).toNanos();
 
+    /** A plain lease answers {@code isHeld()} with true for half of the close timeout, and at most this long. */
+    private static final long MAX_STOP_DELAY = Duration.ofSeconds(5).toNanos();
+
     /** How long closing waits for holders before it names them in the log. */
     private static final long REPORT_DELAY = Duration.ofSeconds(1).toNanos();
 
@@ -91,7 +94,8 @@ final class Shutdown {
         interrupted = Thread.interrupted();
         try {
             client.limiter().wakeAll();
-            client.table().openLocks().forEach(HeldLock::markClosing);
+            long stopAt = time.nanoTime() + Math.min(config.closeTimeout() / 2, MAX_STOP_DELAY);
+            client.table().openLocks().forEach(lock -> lock.askToStopAt(stopAt));
             awaitHolders(HeldLock::protectsAnotherThread, timeoutAt);
             if (!Deadlines.hasPassed(time, timeoutAt)) {
                 // Loss listeners need time to stop their work, so they are called before the wait for plain leases.

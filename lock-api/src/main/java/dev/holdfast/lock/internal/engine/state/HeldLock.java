@@ -79,7 +79,7 @@ public final class HeldLock extends Repairable {
     private volatile @Nullable Throwable renewalFailure;
     private volatile boolean renewsSlowly;
     private volatile boolean deferred;
-    private volatile boolean closing;
+    private volatile @Nullable Long stopAt;
     private volatile boolean rejectedByResource;
 
     // Maintained by the RenewalSchedule.
@@ -271,13 +271,14 @@ public final class HeldLock extends Repairable {
         return all == null ? CompletableFuture.completedFuture(null) : all.whenReturned();
     }
 
-    /** Records that the client has begun to close. */
-    public void markClosing() {
-        closing = true;
+    /** Sets the instant from which a closing client asks the work under plain leases to stop. */
+    public void askToStopAt(long instant) {
+        stopAt = instant;
     }
 
-    boolean isClosingWithoutBody() {
-        return closing && !hasHandle(LeaseHandle::hasRunningBody);
+    boolean asksPlainLeasesToStop() {
+        Long instant = stopAt;
+        return instant != null && Deadlines.hasPassed(time, instant) && !hasHandle(LeaseHandle::hasRunningBody);
     }
 
     /** Returns whether closing the client on the current thread has to wait for a body under this lock. */

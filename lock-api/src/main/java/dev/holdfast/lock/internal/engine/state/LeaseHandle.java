@@ -109,7 +109,7 @@ public final class LeaseHandle implements LeaseSource {
 
     /** Returns whether a closing client has no other way to end the work under this lease. Once true, it stays true. */
     public boolean isAskedToStop() {
-        if (lock.isClosingWithoutBody() && acquirer != null && !hasLossListener) {
+        if (lock.asksPlainLeasesToStop() && acquirer != null && !hasLossListener) {
             askedToStop = true;
         }
         return askedToStop;
