@@ -156,7 +156,8 @@ class BackendFailuresTest extends VirtualTimeTestBase {
                 server.wipe();
                 assertThatThrownBy(() -> client.acquire(LockRequest.of("y")))
                         .isInstanceOf(LockRefusedException.class)
-                        .hasMessageContaining("granted with token 1, but this client has seen 3: the server lost data");
+                        .hasMessageContaining("granted with token 1, but this client has seen 3: the server lost data")
+                        .hasMessageContaining("If a test empties or drops the database");
                 time.sleep(Duration.ofMillis(10));
                 assertThat(other.tryAcquire(LockRequest.of("y"))).isPresent();
             }
@@ -179,7 +180,8 @@ class BackendFailuresTest extends VirtualTimeTestBase {
                 forgetful.start();
                 assertThatThrownBy(() -> client.acquire(X))
                         .isInstanceOf(LockRefusedException.class)
-                        .hasMessageContaining("granted with token 1, but this client has seen 3: the server lost data");
+                        .hasMessageContaining("granted with token 1, but this client has seen 3: the server lost data")
+                        .hasMessageContaining("If a test empties or drops the database");
                 time.sleep(Duration.ofMillis(10));
                 try (Lease lease = client.acquire(X)) {
                     assertThat(lease.token()).isEqualTo(2);

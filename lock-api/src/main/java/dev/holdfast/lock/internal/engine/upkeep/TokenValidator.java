@@ -77,7 +77,9 @@ public final class TokenValidator {
                 : "";
         return new LockRefusedException(
                 "Lock " + Names.quoted(name) + " was granted with token " + token + ", but this client has seen "
-                        + floor + ": the server lost data. The grant is being released. " + remedy + hint,
+                        + floor + ": the server lost data. The grant is being released. " + remedy
+                        + ". If a test empties or drops the database, spare holdfast_* or open a new client afterwards"
+                        + hint,
                 null);
     }
 
