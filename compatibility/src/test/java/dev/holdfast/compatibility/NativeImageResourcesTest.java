@@ -41,4 +41,15 @@ class NativeImageResourcesTest {
                     .allMatch(name -> patterns.stream().anyMatch(name::matches), "is included by " + metadata);
         }
     }
+
+    /** The metadata registers no class for reflection. {@code Lookup.ensureInitialized} needs no registration. */
+    @ParameterizedTest
+    @MethodSource("modules")
+    void noClassIsLoadedByName(String module) throws IOException {
+        try (Stream<Path> files = Files.walk(Path.of("..", module, "src", "main", "java"))) {
+            assertThat(files.filter(Files::isRegularFile))
+                    .isNotEmpty()
+                    .allSatisfy(file -> assertThat(file).content().doesNotContain("Class.forName("));
+        }
+    }
 }

@@ -1,5 +1,7 @@
 package dev.holdfast.lock.redis.client;
 
+import java.lang.invoke.MethodHandles;
+
 /**
  * Initializes classes early. A class whose initializer fails is unusable for good, so a class that only errors or
  * background tasks need must not be first used while the heap is full.
@@ -7,12 +9,12 @@ package dev.holdfast.lock.redis.client;
 public final class Classes {
     private Classes() {}
 
-    /** Runs the static initializers of these classes. */
-    public static void initialize(Class<?>... classes) {
+    /** Runs the static initializers of these classes, to which the lookup must have access. */
+    public static void initialize(MethodHandles.Lookup lookup, Class<?>... classes) {
         for (Class<?> each : classes) {
             try {
-                Class.forName(each.getName(), true, each.getClassLoader());
-            } catch (ClassNotFoundException e) {
+                lookup.ensureInitialized(each);
+            } catch (IllegalAccessException e) {
                 throw new IllegalStateException(e);
             }
         }

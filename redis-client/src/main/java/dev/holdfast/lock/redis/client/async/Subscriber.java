@@ -9,6 +9,7 @@ import dev.holdfast.lock.spi.ReleaseSignals.Subscription;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Backoff;
 import dev.holdfast.lock.spi.support.Deadlines;
+import java.lang.invoke.MethodHandles;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.Map;
@@ -36,7 +37,8 @@ public final class Subscriber {
 
     static {
         // Every connector has a subscriber.
-        Classes.initialize(SubscriberSession.class, RedisErrors.class, BackendException.Kind.class);
+        Classes.initialize(
+                MethodHandles.lookup(), SubscriberSession.class, RedisErrors.class, BackendException.Kind.class);
     }
 
     private final PubSubServer server;

@@ -13,6 +13,7 @@ import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Backoff;
 import dev.holdfast.lock.spi.support.Deadlines;
+import java.lang.invoke.MethodHandles;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -42,7 +43,7 @@ final class ScriptRouter implements ScriptRunner {
     private static final long BATCH_PATIENCE = Duration.ofMillis(50).toNanos();
 
     static {
-        Classes.initialize(Redirect.class);
+        Classes.initialize(MethodHandles.lookup(), Redirect.class);
     }
 
     private final Router router;
