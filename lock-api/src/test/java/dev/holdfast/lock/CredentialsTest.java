@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
@@ -20,6 +21,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class CredentialsTest extends VirtualTimeTestBase {
     private static final Credentials OLD = new Credentials("app", "old-secret");
@@ -33,7 +36,7 @@ class CredentialsTest extends VirtualTimeTestBase {
     Path dir;
 
     /** The memory provider with a login. */
-    private final class Rotating implements LockProvider {
+    private class Rotating implements LockProvider {
         private final MemoryLockProvider memory = MemoryLockProvider.on(link);
 
         @Override
@@ -57,7 +60,7 @@ class CredentialsTest extends VirtualTimeTestBase {
         }
 
         @Override
-        public LockBackend open(LockOptions options, TimeSource clock) {
+        public LockBackend open(LockOptions options, TimeSource clock) throws BackendException {
             received.complete(options);
             return memory.open(LockOptions.builder("memory").build(), clock);
         }
@@ -182,8 +185,8 @@ class CredentialsTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void thePasswordFileLosesOnlyItsLineBreakAndMayBeEmptyForAMoment() throws Exception {
-        Path file = Files.writeString(dir.resolve("password"), " pä ss \r\n");
+    void thePasswordFileLosesOnlyItsFinalLineBreaksAndMayBeEmptyForAMoment() throws Exception {
+        Path file = Files.writeString(dir.resolve("password"), " pä ss \r\n\r\n\n");
         timed(() -> {
             try (LockClient client = connect(fromFile(file))) {
                 Files.writeString(file, "");
@@ -192,6 +195,46 @@ class CredentialsTest extends VirtualTimeTestBase {
                 Files.writeString(file, "second");
                 time.sleep(s(10));
                 assertThat(cache().current()).isEqualTo(new Credentials("app", "second"));
+            }
+        });
+    }
+
+    /** The memory provider behind a server that refuses every connection. */
+    private LockProvider refusing(boolean becauseOfLogin) {
+        return new Rotating() {
+            @Override
+            public LockBackend open(LockOptions options, TimeSource clock) throws BackendException {
+                CredentialsCache cache = CredentialsCache.of(options);
+                boolean mayChange = becauseOfLogin && cache.mayBeOutdated(cache.current());
+                throw mayChange
+                        ? BackendException.transientRefusal("refused", null)
+                        : new BackendException(BackendException.Kind.REFUSED, "refused", null);
+            }
+        };
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'secret ', true, true",
+        "'\tsecret', true, true",
+        "'secret\u00a0', true, true",
+        "'a secret', true, false",
+        "'secret ', false, false"
+    })
+    void outerWhiteSpaceIsNamedIfThePasswordWasRejected(String password, boolean rejected, boolean named)
+            throws Exception {
+        Path file = Files.writeString(dir.resolve("password"), password + "\n");
+        timed(() -> {
+            for (String connect : List.of("eager", "lazy")) {
+                LockOptions options = fromFile(file).option("connect", connect).build();
+                assertThatThrownBy(() -> {
+                            try (LockClient client = LockClient.open(refusing(rejected), options, time)) {
+                                client.acquire(X).close();
+                            }
+                        })
+                        .isInstanceOf(LockRefusedException.class)
+                        .hasMessageNotContaining("secret")
+                        .matches(refusal -> String.valueOf(refusal.getMessage()).contains("white space") == named);
             }
         });
     }

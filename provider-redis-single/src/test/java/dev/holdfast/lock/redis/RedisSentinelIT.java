@@ -107,7 +107,7 @@ class RedisSentinelIT extends ReplicatedRedisChecks<RedisSentinels> {
                 () -> deployment.seeds().get(0).call("CLIENT", "LIST").matches("(?s).* sub=2 [^\n]* user=watcher.*"));
         assertThatThrownBy(() -> clients.open(uri + "hush-1"))
                 .isInstanceOf(LockRefusedException.class)
-                .hasMessageContainingAll("WRONGPASS", "sentinel-user and sentinel-password")
+                .hasMessageContainingAll("WRONGPASS", "sentinel-user and sentinel-password", "white space")
                 .hasMessageNotContaining("hush");
     }
 

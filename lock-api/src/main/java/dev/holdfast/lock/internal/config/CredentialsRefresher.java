@@ -32,6 +32,7 @@ public final class CredentialsRefresher implements CredentialsCache, Supplier<Cr
     private final Mutex lock = new Mutex();
 
     private volatile @Nullable Credentials value;
+    private volatile @Nullable Credentials lastRejected;
     private volatile TimeSource.@Nullable Timer timer;
     private volatile boolean closed;
 
@@ -138,12 +139,19 @@ public final class CredentialsRefresher implements CredentialsCache, Supplier<Cr
                 return true;
             }
             rejected = true;
+            lastRejected = used;
             confirmed = !Deadlines.hasPassed(time, confirmedUntil);
         } finally {
             lock.unlock();
         }
         refresh();
         return !confirmed;
+    }
+
+    /** Returns whether a server has rejected the current password, and that password has outer white space. */
+    public boolean wasRejectedWithWhiteSpace() {
+        Credentials login = lastRejected;
+        return login != null && login.equals(value) && login.password().matches("(?sU)\\s.*|.*\\s");
     }
 
     private void scheduleTick() {

@@ -17,25 +17,19 @@ import dev.holdfast.lock.spi.LockProvider;
 import java.util.List;
 import java.util.function.BiFunction;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Opens a provider's backend and checks its guarantees.
  *
  * @param requires all requirements, from code and from the options
  * @param advisory the requirements from the environment, which only cause a warning unless they are also required
- * @param credentials the source of rotating credentials, or null if the login is fixed
  */
 record BackendOpener(
-        LockProvider provider,
-        EngineConfig config,
-        List<Require> requires,
-        List<Require> advisory,
-        @Nullable CredentialsRefresher credentials,
-        OptionFiles files) {
+        LockProvider provider, EngineConfig config, List<Require> requires, List<Require> advisory, OptionFiles files) {
     /** Opens the backend. A failure leaves nothing open. */
     OpenBackend open(BiFunction<LockBackend, Observed, OpenBackend> wiring) throws BackendException {
         LockOptions options = optionsWithAllRequirements();
+        CredentialsRefresher credentials = config.credentials();
         LockOptions withLogin = credentials == null ? options : credentials.applyTo(options);
         LockBackend backend = files.during(() -> provider.open(withLogin, config.time()));
         try {
@@ -55,6 +49,7 @@ record BackendOpener(
 
     /** Stops refreshing the credentials, and drops what was kept for a further attempt. */
     void close() {
+        CredentialsRefresher credentials = config.credentials();
         if (credentials != null) {
             credentials.close();
         }

@@ -133,13 +133,13 @@ final class Connector {
         if (failure instanceof BackendException backend && EngineErrors.isRetryable(backend)) {
             return backend;
         }
-        throw EngineErrors.translateLazyOpen("Cannot open " + config.options(), failure);
+        throw EngineErrors.translateLazyOpen("Cannot open " + config.options(), failure, config.credentials());
     }
 
     private LockException notConnected(@Nullable BackendException failure) {
         String operation = "Cannot open " + config.options();
         return failure != null
-                ? EngineErrors.translate(operation, failure)
+                ? EngineErrors.translate(operation, failure, config.credentials())
                 : new LockUnavailableException(operation + ": no response within the wait limit", null, Map.of());
     }
 

@@ -101,7 +101,7 @@ public final class LockAdmin {
         try {
             return request.send(config.operationDeadline());
         } catch (BackendException e) {
-            throw EngineErrors.translate(failedOperation, e);
+            throw EngineErrors.translate(failedOperation, e, config.credentials());
         } catch (RuntimeException | LinkageError e) {
             EngineErrors.throwIfVersionConflict(failedOperation, e);
             throw e;

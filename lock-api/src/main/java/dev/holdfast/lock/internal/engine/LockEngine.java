@@ -110,6 +110,11 @@ public final class LockEngine implements Semaphores.Engine {
             LockGuarantees declared = provider.declared();
             List<Require> allRequires = Stream.concat(reader.get(LockOptions.REQUIRE).stream(), requires.stream())
                     .toList();
+            LockOptions normalized = options;
+            OptionFiles files = new OptionFiles();
+            credentials = files.during(
+                            () -> Optional.ofNullable(CredentialsRefresher.create(provider, normalized, time)))
+                    .orElse(null);
             EngineConfig config = new EngineConfig(
                     options,
                     declared,
@@ -117,12 +122,9 @@ public final class LockEngine implements Semaphores.Engine {
                     time,
                     reader.get(LockOptions.OPERATION_TIMEOUT).toNanos(),
                     reader.get(LockOptions.CLOSE_TIMEOUT).toNanos(),
-                    reader.get(LockOptions.LABEL));
-            OptionFiles files = new OptionFiles();
-            credentials = files.during(
-                            () -> Optional.ofNullable(CredentialsRefresher.create(provider, config.options(), time)))
-                    .orElse(null);
-            BackendOpener opener = new BackendOpener(provider, config, allRequires, advisory, credentials, files);
+                    reader.get(LockOptions.LABEL),
+                    credentials);
+            BackendOpener opener = new BackendOpener(provider, config, allRequires, advisory, files);
             LockEngine engine = new LockEngine(opener, leaseFactory, handleOf);
             if (reader.get(LockOptions.LAZY_CONNECT)) {
                 reader.finish();
@@ -137,7 +139,7 @@ public final class LockEngine implements Semaphores.Engine {
                 credentials.close();
             }
             Shutdown.closeClock(time);
-            throw EngineErrors.translateOpen("Cannot open " + options, e);
+            throw EngineErrors.translateOpen("Cannot open " + options, e, credentials);
         }
     }
 

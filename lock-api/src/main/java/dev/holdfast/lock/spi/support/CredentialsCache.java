@@ -15,7 +15,7 @@ import dev.holdfast.lock.spi.LockProvider;
  * changed.
  */
 public interface CredentialsCache {
-    /** The option {@code password-file}: a UTF-8 file that contains the password, and optionally a line break. */
+    /** The option {@code password-file}: a UTF-8 file that contains the password, optionally followed by line breaks. */
     Option<String> PASSWORD_FILE = Option.text("password-file", "");
 
     /** Returns the cache for the options that {@link LockProvider#open} received, also if they have a fixed login. */

@@ -28,13 +28,14 @@ public final class PasswordFile implements Supplier<Credentials> {
     }
 
     /**
-     * Returns the password, without a user. Blocks on file I/O. The first content of a pipe is kept.
+     * Returns the password, without a user and trailing line breaks. Blocks on file I/O. The first content of a pipe is
+     * kept.
      *
      * @throws LockConfigurationException if the file is missing, empty or unreadable
      */
     @Override
     public Credentials get() {
-        String password = read().replaceFirst("\\A\\uFEFF", "").replaceFirst("\\r?\\n\\z", "");
+        String password = read().replaceFirst("\\A\\uFEFF", "").replaceFirst("(?<![\\r\\n])[\\r\\n]+\\z", "");
         if (password.isEmpty()) {
             // A file is also empty for a moment while it is rewritten in place.
             throw unusable("is empty; write the password to it" + (file.isPipe() ? " and open a new client" : ""));

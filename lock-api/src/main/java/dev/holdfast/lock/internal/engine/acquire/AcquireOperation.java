@@ -486,7 +486,8 @@ public final class AcquireOperation extends Repairable implements Operation {
                 failure.kind() == BackendException.Kind.REFUSED
                         ? "The request for lock " + Names.quoted(attempt.name()) + " was refused"
                         : cannotAcquire(),
-                failure);
+                failure,
+                context.config().credentials());
     }
 
     private String cannotAcquire() {

@@ -2,8 +2,10 @@ package dev.holdfast.lock.internal.engine.request;
 
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.internal.config.Requirements;
 import dev.holdfast.lock.spi.TimeSource;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of one client, fixed when it is opened. Timeouts are in nanoseconds.
@@ -12,6 +14,7 @@ import dev.holdfast.lock.spi.TimeSource;
  * @param declared the guarantees that the provider declares
  * @param requirements the guarantees that the servers must offer
  * @param label the default label of holders, or empty
+ * @param credentials the source of rotating credentials, or null if the login is fixed
  */
 public record EngineConfig(
         LockOptions options,
@@ -20,7 +23,8 @@ public record EngineConfig(
         TimeSource time,
         long operationTimeout,
         long closeTimeout,
-        String label) {
+        String label,
+        @Nullable CredentialsRefresher credentials) {
     /** Returns the deadline for a request that is sent now. */
     public long operationDeadline() {
         return time.nanoTime() + operationTimeout;

@@ -8,6 +8,7 @@ import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
+import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.spi.BackendException;
 import java.time.Duration;
 import java.util.List;
@@ -21,19 +22,24 @@ public final class EngineErrors {
     private EngineErrors() {}
 
     /** Translates a backend failure into the public exception for its kind. */
-    public static LockException translate(String operation, BackendException cause) {
+    public static LockException translate(
+            String operation, BackendException cause, @Nullable CredentialsRefresher credentials) {
         throwIfVersionConflict(operation, cause);
         String message = operation + ": " + cause.getMessage();
+        if (credentials != null && credentials.wasRejectedWithWhiteSpace()) {
+            message += ". The rejected password begins or ends with white space; remove it unless it is intended";
+        }
         return cause.kind() == BackendException.Kind.REFUSED
                 ? new LockRefusedException(message, cause)
                 : new LockUnavailableException(message, cause, cause.nodes());
     }
 
     /** Returns the exception for a failed {@code open}, or throws the failure itself if it is an Error. */
-    public static RuntimeException translateOpen(String operation, Throwable failure) {
+    public static RuntimeException translateOpen(
+            String operation, Throwable failure, @Nullable CredentialsRefresher credentials) {
         throwIfVersionConflict(operation, failure);
         if (failure instanceof BackendException backend) {
-            return translate(operation, backend);
+            return translate(operation, backend, credentials);
         }
         if (failure instanceof Shortfall && failure.getCause() instanceof LockException explanation) {
             return explanation;
@@ -47,10 +53,11 @@ public final class EngineErrors {
     }
 
     /** Like {@link #translateOpen}, but unmet requirements are a refusal, as they are for any other acquire. */
-    public static RuntimeException translateLazyOpen(String operation, Throwable failure) {
+    public static RuntimeException translateLazyOpen(
+            String operation, Throwable failure, @Nullable CredentialsRefresher credentials) {
         return failure instanceof Shortfall
                 ? new LockRefusedException(String.valueOf(failure.getMessage()), failure.getCause())
-                : translateOpen(operation, failure);
+                : translateOpen(operation, failure, credentials);
     }
 
     public static boolean isRetryable(BackendException failure) {

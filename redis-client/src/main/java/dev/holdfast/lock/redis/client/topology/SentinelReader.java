@@ -116,7 +116,7 @@ final class SentinelReader {
                     BackendException.Kind.REFUSED,
                     "the Sentinel " + name + " rejected the login (" + error.split("[ ;]", 2)[0]
                             + "); Sentinels have their own credentials, which a URI gives as sentinel-user and"
-                            + " sentinel-password",
+                            + " sentinel-password. Outer white space in sentinel-password-file is part of the password",
                     failure);
         }
         return failure;
