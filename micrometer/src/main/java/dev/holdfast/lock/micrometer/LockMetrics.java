@@ -140,10 +140,6 @@ public final class LockMetrics implements MeterBinder {
                     .description("Lost leases")
                     .withRegistry(registry);
             if (group == null) {
-                // Register these series at zero, so that a rate alert sees the first loss.
-                for (LeaseLoss.Cause cause : LeaseLoss.Cause.values()) {
-                    losses.withTags(tags.and("cause", value(cause))).increment(0);
-                }
                 gauges(tags);
             }
         }
@@ -153,10 +149,17 @@ public final class LockMetrics implements MeterBinder {
         }
 
         private Gauges gauges(Tags tags) {
-            return gauges.computeIfAbsent(tags, this::registerGauges);
+            return gauges.computeIfAbsent(tags, this::register);
         }
 
-        private Gauges registerGauges(Tags tags) {
+        /** Registers the gauges, and the series of failures at zero, so that a rate alert sees the first failure. */
+        private Gauges register(Tags tags) {
+            for (LeaseLoss.Cause cause : LeaseLoss.Cause.values()) {
+                losses.withTags(tags.and("cause", value(cause)));
+            }
+            acquire.withTags(tags.and("outcome", value(Failure.UNAVAILABLE)));
+            acquire.withTags(tags.and("outcome", value(Failure.REFUSED)));
+            renewals.withTags(tags.and("outcome", "unanswered"));
             Gauges values = GAUGES.computeIfAbsent(registry, r -> new ConcurrentHashMap<>())
                     .computeIfAbsent(tags, key -> new Gauges());
             Gauge.builder("holdfast.lock.held", values.grantedAtNanos, Map::size)
@@ -204,8 +207,9 @@ public final class LockMetrics implements MeterBinder {
 
         private void recordAcquire(LockEvent event, String outcome) {
             Tags all = tags(event);
+            Gauges values = gauges(all);
             if (event.contended()) {
-                gauges(all).waiting.decrementAndGet();
+                values.waiting.decrementAndGet();
             }
             acquire.withTags(all.and("outcome", outcome)).record(event.elapsed());
         }

@@ -78,9 +78,10 @@ class LockMetricsTest {
         return counter == null ? -1 : counter.count();
     }
 
-    /** Returns the counts of a timer's series, by the value of one tag. */
+    /** Returns the counts of a timer's series that are not zero, by the value of one tag. */
     private Map<String, Long> counts(String name, String key) {
         return registry.find(name).timers().stream()
+                .filter(timer -> timer.count() > 0)
                 .collect(toMap(timer -> String.valueOf(timer.getId().getTag(key)), Timer::count, Long::sum));
     }
 
@@ -293,6 +294,16 @@ class LockMetricsTest {
     }
 
     @Test
+    void theSeriesOfFailuresStartAtZero() throws Exception {
+        withMetrics(m -> m, (client, other) -> {
+            assertThat(timer("holdfast.lock.acquire", "outcome", "unavailable")).isEqualTo("0 in 0 ms");
+            assertThat(timer("holdfast.lock.acquire", "outcome", "refused")).isEqualTo("0 in 0 ms");
+            assertThat(counter("holdfast.lock.renewals", "outcome", "unanswered"))
+                    .isZero();
+        });
+    }
+
+    @Test
     void countsOutagesAndLosses() throws Exception {
         withMetrics(m -> m, (client, other) -> {
             assertThat(counter("holdfast.lock.losses", "cause", "revoked")).isZero();
@@ -346,8 +357,8 @@ class LockMetricsTest {
                         .gauge()
                         .value())
                 .isZero();
-        // The new meters are acquire, hold and the three gauges.
-        assertThat(registry.getMeters()).hasSize((int) before + 5);
+        // Both locks share one further set of meters.
+        assertThat(registry.getMeters()).hasSize((int) before * 2);
         assertThat(registry.getMeters().stream().map(Meter::getId).map(Meter.Id::toString))
                 .noneMatch(id -> id.contains("sku:"));
     }
