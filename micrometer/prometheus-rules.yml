@@ -1,0 +1,51 @@
+# Prometheus alerts for Holdfast's meters. Each alert keeps the labels of its series, including the instance.
+#
+# increase() cannot see an event that precedes the first scrape of its series, such as a failed call at startup.
+# The second line of each counter's expression covers that event.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastLeaseLost
+        expr: |
+          increase(holdfast_lock_losses_total{cause!="max_hold"}[5m]) > 0
+          or (holdfast_lock_losses_total{cause!="max_hold"} > 0 unless holdfast_lock_losses_total offset 5m)
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} lost a lease ({{ $labels.cause }}), so its work may have overlapped with another holder's"
+
+      - alert: HoldfastAcquireFailed
+        expr: |
+          increase(holdfast_lock_acquire_seconds_count{outcome=~"unavailable|refused"}[5m]) > 0
+          or (holdfast_lock_acquire_seconds_count{outcome=~"unavailable|refused"} > 0 unless holdfast_lock_acquire_seconds_count offset 5m)
+        labels:
+          severity: critical
+        annotations:
+          summary: "An acquire on {{ $labels.instance }} failed ({{ $labels.outcome }}); check the lock servers"
+
+      - alert: HoldfastRenewalUnanswered
+        expr: |
+          increase(holdfast_lock_renewals_total{outcome="unanswered"}[5m]) > 0
+          or (holdfast_lock_renewals_total{outcome="unanswered"} > 0 unless holdfast_lock_renewals_total offset 5m)
+        labels:
+          severity: warning
+        annotations:
+          summary: "The lock servers did not confirm a renewal of {{ $labels.instance }}, which may lose its leases"
+
+      - alert: HoldfastMaxHoldReached
+        expr: |
+          increase(holdfast_lock_losses_total{cause="max_hold"}[5m]) > 0
+          or (holdfast_lock_losses_total{cause="max_hold"} > 0 unless holdfast_lock_losses_total offset 5m)
+        labels:
+          severity: warning
+        annotations:
+          summary: "Work on {{ $labels.instance }} outlasted its maxHold and lost its lock; restart the instance if the work hangs"
+
+      # Set the threshold above your longest normal hold, in seconds.
+      - alert: HoldfastLockHeldTooLong
+        expr: |
+          holdfast_lock_held_longest_seconds{lock!="leader"} > 900
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has held a lock for {{ $value | humanizeDuration }}; its work may hang"
