@@ -55,7 +55,8 @@ final class FenceTable {
 
     private static void create(Connection connection) throws SQLException {
         try (Statement statement = connection.createStatement()) {
-            statement.execute(DDL);
+            // Druid would close the connection if a privilege is missing, and the check below would hide that cause.
+            statement.unwrap(Statement.class).execute(DDL);
         } catch (SQLException e) {
             // On PostgreSQL, IF NOT EXISTS does not cover a table that another instance creates at the same time.
             if (!exists(connection)) {

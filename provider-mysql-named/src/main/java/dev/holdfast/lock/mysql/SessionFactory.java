@@ -105,7 +105,10 @@ final class SessionFactory {
             connection.setReadOnly(false);
         }
 
-        Statement statement = connection.createStatement();
+        // Druid closes a connection after errors that leave the session intact, such as a missing optional privilege.
+        // Unlike an unwrapped connection, an unwrapped statement stops working if the pool takes the connection back.
+        Statement pooled = connection.createStatement();
+        Statement statement = pooled.unwrap(Statement.class);
         // With a default fetch size, a driver may use cursors, which allow only one statement per request.
         statement.setFetchSize(0);
         UUID uuid = UUID.randomUUID();
@@ -135,7 +138,7 @@ final class SessionFactory {
             if (source.isBorrowed()) {
                 statement.execute(MySqlDialect.RELEASE_ALL);
                 statement.execute(restoreSettings);
-                statement.close();
+                pooled.close();
                 connection.setAutoCommit(autoCommit);
                 connection.setReadOnly(readOnly);
                 connection.setNetworkTimeout(Runnable::run, networkTimeout);

@@ -22,6 +22,9 @@ final class Failing {
                     if (method.getName().startsWith("execute") && arguments != null && sql.equals(arguments[0])) {
                         throw new SQLException("imitated", "HY000", error);
                     }
+                    if (method.getName().equals("unwrap")) {
+                        return proxy;
+                    }
                     try {
                         Object result = method.invoke(target, arguments);
                         Class<?> returned = method.getReturnType();

@@ -16,6 +16,7 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.JdbcPool;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -62,6 +63,19 @@ class MariaDbIT {
     class Rotation extends RotationContract {
         Rotation() {
             super(SERVER, "mariadb");
+        }
+    }
+
+    @Nested
+    class Pools extends PoolContract {
+        Pools() throws SQLException {
+            super(SERVER, "REPLICA MONITOR");
+        }
+
+        /** Druid closes a connection when a privilege is missing, and an inspection tests optional privileges. */
+        @Test
+        void expectedErrorsEndNoSessionOnDruid() throws Exception {
+            expectedErrorsEndNoSession(JdbcPool.DRUID);
         }
     }
 

@@ -59,7 +59,9 @@ final class Multiplexer {
     private <T extends Statement> T statement(Class<T> type, Object first, Object second, AtomicInteger count) {
         Object[] last = {first};
         return proxyOf(type, (proxy, method, arguments) -> {
-            if (method.getName().startsWith("execute")) {
+            if (method.getName().equals("unwrap")) {
+                return proxy;
+            } else if (method.getName().startsWith("execute")) {
                 int sinceUnpinned = count.incrementAndGet() - pinned.get();
                 last[0] = sinceUnpinned > 0 && sinceUnpinned % 2 == 1 ? second : first;
             } else if (method.getName().startsWith("set")) {

@@ -103,6 +103,9 @@ class MySqlHolderSafetyIT {
                     if (method.getName().equals("executeQuery") && failNextQuery.getAndSet(false)) {
                         throw new InternalError("an error inside the driver");
                     }
+                    if (method.getName().equals("unwrap")) {
+                        return p;
+                    }
                     try {
                         Object result = method.invoke(target, args);
                         Class<?> returned = method.getReturnType();

@@ -1,0 +1,148 @@
+package dev.holdfast.lock.jdbc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockTimeoutException;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.JdbcPool;
+import dev.holdfast.lock.testing.SqlServers;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+
+/** Tests the fence on each database and connection pool, with the least privileges that the manual lists. */
+@Tag("full")
+class FencePoolsIT {
+    private static final String PASSWORD = "s3cret";
+    private static final Duration WAIT = Duration.ofSeconds(1);
+    private static final String MYSQL_URL = "jdbc:mysql://%s/app?sslMode=DISABLED&allowPublicKeyRetrieval=true";
+    private static final String MYSQL_USER = "CREATE USER least IDENTIFIED BY '" + PASSWORD + "'";
+
+    @Nested
+    class OnMySql extends Contract {
+        OnMySql() {
+            super(SqlServers.mysql(PASSWORD, "app"), MYSQL_URL, "root", MYSQL_USER);
+        }
+    }
+
+    @Nested
+    class OnMariaDb extends Contract {
+        OnMariaDb() {
+            super(SqlServers.mariaDb(PASSWORD, "app"), MYSQL_URL, "root", MYSQL_USER);
+        }
+    }
+
+    @Nested
+    class OnPostgres extends Contract {
+        OnPostgres() {
+            super(
+                    SqlServers.postgres(PASSWORD),
+                    "jdbc:postgresql://%s/postgres",
+                    "postgres",
+                    "CREATE USER least PASSWORD '" + PASSWORD + "'");
+        }
+    }
+
+    @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+    abstract static class Contract {
+        private final Node server;
+        private final String url;
+        private final JdbcTemplate admin;
+
+        Contract(Node server, String urlFormat, String administrator, String createUser) {
+            this.server = server.start();
+            url = urlFormat.replace("%s", LockOptions.show(server.published()));
+            admin = new JdbcTemplate(new DriverManagerDataSource(url, administrator, PASSWORD));
+            admin.execute(createUser);
+            admin.execute("CREATE TABLE sales (id INT)");
+            admin.execute("GRANT INSERT ON sales TO least");
+        }
+
+        @AfterAll
+        void stop() {
+            server.close();
+        }
+
+        @BeforeEach
+        void createTable() {
+            admin.execute("DELETE FROM sales");
+            admin.execute(FenceTable.DDL);
+            admin.execute("GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_fence TO least");
+        }
+
+        /** Returns a client with its own server, so that several clients hold one lock at once. */
+        private static LockClient client() {
+            return LockProviders.open("memory://" + UUID.randomUUID());
+        }
+
+        private static void sell(Connection transaction, int id) throws SQLException {
+            transaction.setAutoCommit(false);
+            try (Statement statement = transaction.createStatement()) {
+                statement.execute("INSERT INTO sales VALUES (" + id + ")");
+            }
+        }
+
+        @ParameterizedTest
+        @EnumSource
+        void claimWaitsForACommitAndRejectsTheNext(JdbcPool kind) throws Exception {
+            LockRequest lock = LockRequest.of("sku");
+            try (JdbcPool.Open pool = kind.open(url, "least", PASSWORD);
+                    LockClient a = client();
+                    LockClient b = client()) {
+                TransactionFence.createTable(pool.source());
+                TransactionFence.requireTable(pool.source());
+                try (TransactionFence first = TransactionFence.claim(a, a.acquire(lock), pool.source(), WAIT);
+                        Connection transaction = pool.source().getConnection()) {
+                    sell(transaction, 1);
+                    first.verify(transaction);
+                    try (Lease early = b.acquire(lock)) {
+                        assertThatThrownBy(() -> TransactionFence.claim(b, early, pool.source(), WAIT))
+                                .isInstanceOf(LockTimeoutException.class);
+                    }
+                    transaction.commit();
+
+                    try (TransactionFence second = TransactionFence.claim(b, b.acquire(lock), pool.source(), WAIT)) {
+                        sell(transaction, 2);
+                        assertThatThrownBy(() -> first.commit(transaction)).isInstanceOf(LeaseLostException.class);
+                        sell(transaction, 3);
+                        second.commit(transaction);
+                    }
+                }
+                assertThat(admin.queryForList("SELECT id FROM sales", Integer.class))
+                        .containsExactlyInAnyOrder(1, 3);
+                assertThat(admin.queryForList("SELECT * FROM holdfast_fence")).isEmpty();
+                assertThat(pool.borrowed().getAsInt()).isZero();
+                pool.assertConnectionsWork();
+            }
+        }
+
+        @ParameterizedTest
+        @EnumSource
+        void missingPrivilegeToCreateTheTableIsReported(JdbcPool kind) throws Exception {
+            admin.execute("DROP TABLE holdfast_fence");
+            try (JdbcPool.Open pool = kind.open(url, "least", PASSWORD)) {
+                assertThatThrownBy(() -> TransactionFence.createTable(pool.source()))
+                        .cause()
+                        .hasMessageMatching("(?s).*(CREATE command denied|permission denied for schema).*");
+            }
+        }
+    }
+}

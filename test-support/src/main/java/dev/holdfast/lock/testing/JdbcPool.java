@@ -1,0 +1,93 @@
+package dev.holdfast.lock.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.alibaba.druid.pool.DruidDataSource;
+import com.zaxxer.hikari.HikariDataSource;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntSupplier;
+import javax.sql.DataSource;
+import org.apache.commons.dbcp2.BasicDataSource;
+
+/** The connection pools that applications use, with their default settings. A module must declare all four libraries. */
+public enum JdbcPool {
+    HIKARI,
+    DRUID,
+    /** A filter puts a second layer of wrappers around the driver's objects. */
+    DRUID_WITH_FILTER,
+    TOMCAT,
+    DBCP2;
+
+    /**
+     * An open pool.
+     *
+     * @param borrowed counts the connections that are in use
+     */
+    public record Open(DataSource source, IntSupplier borrowed, Runnable closer) implements AutoCloseable {
+        /** Borrows as many connections as the smallest pool lends at once, and checks each. */
+        public void assertConnectionsWork() throws SQLException {
+            List<Connection> connections = new ArrayList<>();
+            for (int i = 0; i < 8; i++) {
+                connections.add(source.getConnection());
+            }
+            for (Connection connection : connections) {
+                assertThat(connection.isValid(10))
+                        .as("a pooled connection works")
+                        .isTrue();
+                connection.close();
+            }
+        }
+
+        @Override
+        public void close() {
+            closer.run();
+        }
+    }
+
+    public Open open(String url, String user, String password) throws SQLException {
+        return switch (this) {
+            case HIKARI -> {
+                HikariDataSource pool = new HikariDataSource();
+                pool.setJdbcUrl(url);
+                pool.setUsername(user);
+                pool.setPassword(password);
+                yield new Open(pool, () -> pool.getHikariPoolMXBean().getActiveConnections(), pool::close);
+            }
+            case DRUID, DRUID_WITH_FILTER -> {
+                DruidDataSource pool = new DruidDataSource();
+                pool.setUrl(url);
+                pool.setUsername(user);
+                pool.setPassword(password);
+                pool.setFilters(this == DRUID ? "" : "stat");
+                yield new Open(pool, pool::getActiveCount, pool::close);
+            }
+            case TOMCAT -> {
+                var pool = new org.apache.tomcat.jdbc.pool.DataSource();
+                pool.setDriverClassName(DriverManager.getDriver(url).getClass().getName());
+                pool.setUrl(url);
+                pool.setUsername(user);
+                pool.setPassword(password);
+                yield new Open(pool, pool::getActive, pool::close);
+            }
+            case DBCP2 -> {
+                BasicDataSource pool = new BasicDataSource();
+                pool.setUrl(url);
+                pool.setUsername(user);
+                pool.setPassword(password);
+                yield new Open(pool, pool::getNumActive, () -> close(pool));
+            }
+        };
+    }
+
+    private static void close(BasicDataSource pool) {
+        try {
+            pool.close();
+        } catch (SQLException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}
