@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class MySqlBackend implements LockBackend, RenewTogether, Inspection, TokenCounter {
     private static final long MIN_LEASE_MILLIS = 100;
+    /** The server waits at least this long for a locked table, however short the operation timeout is. */
+    private static final long MIN_TABLE_WAIT = Duration.ofSeconds(1).toNanos();
 
     private final MySqlContext context;
     private final @Nullable MySqlCounter counter;
@@ -52,7 +54,7 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
                         .runInAnySession(
                                 "preparing " + MySqlCounter.TABLE,
                                 StatementRunner.DEFAULT_LEASE,
-                                time.nanoTime() + settings.connectTimeout(),
+                                time.nanoTime() + settings.connectTimeout() + MIN_TABLE_WAIT,
                                 counter::prepare);
             }
             return new MySqlBackend(context, new MySqlNames(schema, settings.namespace()), counter);

@@ -48,7 +48,16 @@ final class MySqlCounter {
         if (!isComplete(session)) {
             create(session);
         }
-        return session.statement().executeUpdate("UPDATE " + TABLE + " SET token=token WHERE slot=" + MySqlNames.SLOTS);
+        try {
+            return session.statement()
+                    .executeUpdate("UPDATE " + TABLE + " SET token=token WHERE slot=" + MySqlNames.SLOTS);
+        } catch (SQLException e) {
+            // The server checks the privilege before it waits for a table that a backup has locked.
+            if (e.getErrorCode() == MySqlErrors.LOCK_WAIT_TIMEOUT) {
+                return 0;
+            }
+            throw e;
+        }
     }
 
     private static boolean isComplete(MySqlSession session) throws SQLException {

@@ -21,6 +21,7 @@ final class MySqlErrors {
     static final int TOO_MANY_PREPARED = 1461;
     static final int NO_SUCH_TABLE = 1146;
     static final int NO_SUCH_THREAD = 1094;
+    static final int LOCK_WAIT_TIMEOUT = 1205;
     /** The statement was ended by KILL QUERY. */
     static final int QUERY_KILLED = 1317;
     /** The statement exceeded its MAX_EXECUTION_TIME. */
@@ -63,7 +64,7 @@ final class MySqlErrors {
                     // A full disk, table or undo log.
                     Set.of(1021, 1114, 3019, 3675),
                     // Lock waits, deadlocks and write conflicts.
-                    Set.of(1015, 1020, 1205, 1213, 1689, 3058),
+                    Set.of(1015, 1020, LOCK_WAIT_TIMEOUT, 1213, 1689, 3058),
                     // The statement timeouts of MySQL and of MariaDB.
                     Set.of(EXECUTION_TIME_EXCEEDED, 1969),
                     // A concurrent change of the table's definition.
@@ -82,7 +83,7 @@ final class MySqlErrors {
             Map.entry(TOO_MANY_CONNECTIONS, "; raise max_connections, or connect fewer clients"),
             Map.entry(1203, "; raise max_user_connections" + SESSION_COUNT),
             Map.entry(1226, "; raise this user's limits" + SESSION_COUNT),
-            Map.entry(1205, "; another session has locked the counter table, or all tables"),
+            Map.entry(LOCK_WAIT_TIMEOUT, "; another session has locked the counter table, or all tables"),
             Map.entry(1044, CHECK_GRANTS),
             Map.entry(1045, CHECK_LOGIN),
             // MySQL assigns an unknown user a random authentication plugin, which may not be loaded.

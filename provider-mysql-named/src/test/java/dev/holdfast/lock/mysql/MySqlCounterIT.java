@@ -9,9 +9,12 @@ import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TokenCounter;
 import dev.holdfast.lock.testing.Wait;
+import java.sql.Connection;
+import java.sql.Statement;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -114,6 +117,37 @@ class MySqlCounterIT {
                 "SET GLOBAL innodb_flush_log_at_trx_commit=1",
                 "UPDATE counters.holdfast_token SET token=token-1000000 WHERE token>0");
         assertThat(nextToken(options())).isGreaterThan(issued);
+    }
+
+    /** The server waits at least one second for the table, which is twice this operation timeout. */
+    @Test
+    void clientOpensDuringABackupAndGrantsAfterIt() throws Exception {
+        open(options()).close();
+        try (Connection backup = server.admin();
+                Statement statement = backup.createStatement()) {
+            statement.execute("LOCK TABLES counters.holdfast_token READ");
+            try (LockClient client = open(options().option("operation-timeout", "500ms"))) {
+                statement.execute("UNLOCK TABLES");
+                assertThat(client.acquire(request("token")).token()).isOne();
+            }
+        }
+    }
+
+    @Test
+    void missingUpdatePrivilegeIsReportedDuringABackup() throws Exception {
+        open(options()).close();
+        server.run(
+                "CREATE USER reader IDENTIFIED BY '" + TestServer.PASSWORD + "'",
+                "GRANT SELECT ON counters.holdfast_token TO reader");
+        try (Connection backup = server.admin();
+                Statement statement = backup.createStatement()) {
+            statement.execute("LOCK TABLES counters.holdfast_token READ");
+            assertThatThrownBy(() -> open(options().user("reader")))
+                    .isInstanceOf(LockRefusedException.class)
+                    .hasMessageContaining("UPDATE command denied");
+        } finally {
+            server.run("DROP USER reader");
+        }
     }
 
     @Test
