@@ -16,9 +16,6 @@ interface ConnectionSource {
         return borrow();
     }
 
-    /** Lets the next borrower have an idle connection without the check of 1 ms whether it is still open. */
-    default void skipNextCheck() {}
-
     /** Returns whether only this client uses the connections, so that it may change their settings for good. */
     boolean ownsConnections();
 

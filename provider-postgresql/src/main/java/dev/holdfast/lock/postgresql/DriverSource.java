@@ -19,7 +19,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.postgresql.Driver;
@@ -43,7 +42,6 @@ final class DriverSource implements ConnectionSource {
     /** The most recently used connection is first. */
     private final Deque<Idle> idle = new ConcurrentLinkedDeque<>();
 
-    private final AtomicBoolean skipsCheck = new AtomicBoolean();
     private volatile boolean closed;
 
     private DriverSource(
@@ -117,11 +115,10 @@ final class DriverSource implements ConnectionSource {
 
     @Override
     public Connection borrow() throws SQLException {
-        boolean unchecked = skipsCheck.getAndSet(false);
         for (Idle next; (next = idle.pollFirst()) != null; ) {
             if (!hasCurrentUser(next.connection())) {
                 ConnectionSource.closeQuietly(next.connection());
-            } else if (unchecked || time.nanoTime() - next.since() < CHECK_AFTER || isOpen(next.connection())) {
+            } else if (time.nanoTime() - next.since() < CHECK_AFTER || isOpen(next.connection())) {
                 return next.connection();
             } else {
                 ConnectionSource.abort(next.connection());
@@ -180,11 +177,6 @@ final class DriverSource implements ConnectionSource {
         } catch (SQLException e) {
             return false;
         }
-    }
-
-    @Override
-    public void skipNextCheck() {
-        skipsCheck.set(true);
     }
 
     @Override

@@ -186,8 +186,6 @@ final class PostgresWaiters {
             for (PGNotification notification : connection.getNotifications(READ_MILLIS)) {
                 QueueEntry entry = byId.get(notification.getParameter());
                 if (entry != null) {
-                    // The lock is idle until this waiter's request arrives, and a waiter repeats a failed request.
-                    source.skipNextCheck();
                     entry.mayBeFree.run();
                 }
             }

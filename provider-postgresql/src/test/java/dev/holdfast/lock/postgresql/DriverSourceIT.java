@@ -12,7 +12,7 @@ import org.postgresql.PGConnection;
 /** Tests the check of idle connections. */
 class DriverSourceIT extends SchemaPerTest {
     @Test
-    void onlyOneBorrowerSkipsTheCheck() throws Exception {
+    void idleConnectionThatTheServerHasClosedIsReplaced() throws Exception {
         SkippingTime time = new SkippingTime();
         LockOptions options = server.options().build();
         DriverSource source = DriverSource.read(options, options.reader(new PostgresLockProvider().options()), time)
@@ -22,11 +22,6 @@ class DriverSourceIT extends SchemaPerTest {
         server.run(
                 "SELECT pg_terminate_backend(" + dead.unwrap(PGConnection.class).getBackendPID() + ", 20000)");
 
-        source.giveBack(dead, false);
-        time.skip(Duration.ofSeconds(1));
-        source.skipNextCheck();
-        assertThat(source.borrow()).isSameAs(dead);
-
         // The server's last message may still be on its way.
         Wait.until("a borrower gets another connection", () -> {
             source.giveBack(dead, false);
@@ -35,5 +30,6 @@ class DriverSourceIT extends SchemaPerTest {
             closeLater(next);
             return !next.equals(dead);
         });
+        assertThat(dead.isClosed()).isTrue();
     }
 }
