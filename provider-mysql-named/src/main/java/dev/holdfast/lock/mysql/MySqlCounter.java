@@ -4,7 +4,6 @@ import dev.holdfast.lock.mysql.MySqlGuarantees.Assessment;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
-import java.util.List;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -134,7 +133,7 @@ final class MySqlCounter {
     }
 
     /**
-     * Waits for a named lock and commits its token, in one request. The server starts the {@code UPDATE}
+     * Waits for a named lock and commits its token, with two statements in one request. The server starts the second
      * only after the wait, so no table or row is locked meanwhile. {@code GET_LOCK} inside the {@code UPDATE} would
      * keep the table open, so that a backup's global read lock would stall all writers. A stored procedure would need
      * further privileges.
@@ -148,24 +147,18 @@ final class MySqlCounter {
         long token = 0;
         try {
             Statement statement = session.statement();
-            String increment = increment(slot, namedLock);
-            List<String> following = waitMillis > 0 ? List.of(increment) : MySqlDialect.ifHolding(namedLock, increment);
             statement.execute(
-                    session.locks().lockQuery(namedLock, waitMillis) + ";" + String.join(";", following),
+                    session.locks().lockQuery(namedLock, waitMillis) + ";" + increment(slot, namedLock),
                     Statement.RETURN_GENERATED_KEYS);
             locked = NamedLocks.wasGranted(statement.getResultSet());
-            for (int i = 0; i < following.size(); i++) {
-                statement.getMoreResults();
-            }
-            if (statement.getUpdateCount() == 1) {
+            if (!statement.getMoreResults() && statement.getUpdateCount() == 1) {
                 token = lastInsertId(statement);
             }
         } catch (SQLException e) {
-            if (e.getErrorCode() == MySqlErrors.NO_SUCH_TABLE) {
-                create(session);
-            } else if (e.getErrorCode() != MySqlErrors.TOO_MANY_PREPARED) {
+            if (e.getErrorCode() != MySqlErrors.NO_SUCH_TABLE) {
                 throw e;
             }
+            create(session);
             locked = session.test(MySqlDialect.holds(namedLock));
         }
         if (!locked) {

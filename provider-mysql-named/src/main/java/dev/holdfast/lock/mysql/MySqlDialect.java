@@ -130,17 +130,6 @@ enum MySqlDialect {
         return "IS_USED_LOCK('" + namedLock + "')=CONNECTION_ID()";
     }
 
-    /**
-     * Returns statements that run an update only if the session holds the named lock. With a mere WHERE clause, the
-     * request for a busy lock would wait for the table and the row, which a backup or a slow commit can block.
-     */
-    static List<String> ifHolding(String namedLock, String update) {
-        return List.of(
-                "SET @holdfast_next=IF(" + holds(namedLock) + ",'" + update.replace("'", "''") + "','DO 0')",
-                "PREPARE holdfast_next FROM @holdfast_next",
-                "EXECUTE holdfast_next");
-    }
-
     /** Selects the ID of the connection that holds the named lock, or NULL. */
     static String selectOwner(String namedLock) {
         return "SELECT IS_USED_LOCK('" + namedLock + "')";

@@ -18,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Classifies JDBC failures and turns them into {@link BackendException}s. The numbers are server error codes. */
 final class MySqlErrors {
-    static final int TOO_MANY_PREPARED = 1461;
     static final int NO_SUCH_TABLE = 1146;
     static final int NO_SUCH_THREAD = 1094;
     static final int LOCK_WAIT_TIMEOUT = 1205;
@@ -58,7 +57,7 @@ final class MySqlErrors {
                     // Shutdown and offline mode.
                     Set.of(1047, 1053, 3032),
                     // Limits on connections, threads, queries, prepared statements, transactions and row locks.
-                    Set.of(TOO_MANY_CONNECTIONS, 1135, 1203, 1226, TOO_MANY_PREPARED, 1637, 1206),
+                    Set.of(TOO_MANY_CONNECTIONS, 1135, 1203, 1226, 1461, 1637, 1206),
                     // Memory.
                     Set.of(1037, 1038, 1041, 3015, 3985),
                     // A full disk, table or undo log.

@@ -73,7 +73,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
         return session.holds() > 0;
     }
 
-    /** Takes those locks that are free. Several locks need one request, and their tokens another. */
+    /** Takes those locks that are free, with one statement for the locks and one for their tokens. */
     @Override
     public List<Optional<MySqlHold>> run(MySqlSession session, List<Claim> claims) throws SQLException {
         // GET_LOCK is reentrant, so the server must never see a lock that this session may already hold.
@@ -85,9 +85,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
             }
         }
         Map<String, MySqlHold> holds = new HashMap<>();
-        if (candidates.size() == 1) {
-            await(session, candidates.get(0), time.nanoTime()).ifPresent(hold -> holds.put(hold.namedLock(), hold));
-        } else if (!candidates.isEmpty()) {
+        if (!candidates.isEmpty()) {
             prepare(session, shortestLease(candidates));
             rollBackOnFailure(session, candidates, same -> lockAll(same, candidates))
                     .forEach(hold -> holds.put(hold.namedLock(), hold));
@@ -117,7 +115,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
                 session, results.stream().flatMap(Optional::stream).toList());
     }
 
-    /** Takes one lock. The server waits for another holder until the given time, which needs a dedicated session. */
+    /** Takes one lock in a dedicated session. The server waits for another holder until the given time. */
     Optional<MySqlHold> await(MySqlSession session, Claim claim, long waitUntil) throws SQLException {
         prepare(session, claim.attempt().lease());
         return rollBackOnFailure(session, List.of(claim), same -> lockWaiting(same, claim, waitUntil));
@@ -138,15 +136,13 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
         }
         // A probe during the wait may have found the server unusable.
         context.monitor().requireUsable(session);
-        long confirmedAt = confirm(session, claims, sentAt);
-        session.idleTimeout().cover(claim.attempt().lease());
-        return Optional.of(register(session, claim, token, confirmedAt));
+        return Optional.of(register(session, claim, token, confirm(session, claims, sentAt)));
     }
 
     private void prepare(MySqlSession session, Duration lease) throws SQLException {
         context.monitor().requireUsable(session);
         session.idleTimeout().beforeRequest(lease);
-        session.locks().prepareIfBusy(counter == null || !session.allowsMultipleStatements());
+        session.locks().prepareIfBusy();
     }
 
     /** Creates the holds for named locks that the session has just taken. */

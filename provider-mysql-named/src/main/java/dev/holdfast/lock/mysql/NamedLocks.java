@@ -21,14 +21,10 @@ final class NamedLocks {
         this.session = session;
     }
 
-    /**
-     * Counts a lock attempt, and prepares the frequent statements of a busy session, one per attempt.
-     *
-     * @param usesLock whether the session's attempts call {@link #lock}
-     */
-    void prepareIfBusy(boolean usesLock) throws SQLException {
+    /** Counts a lock attempt, and prepares the frequent statements of a busy session, one per attempt. */
+    void prepareIfBusy() throws SQLException {
         lockAttempts++;
-        if (lockAttempts == PREPARE_THRESHOLD && usesLock) {
+        if (lockAttempts == PREPARE_THRESHOLD) {
             preparedLock = session.prepare(session.dialect().getLock(session.key(), "?", 0));
         } else if (lockAttempts == PREPARE_THRESHOLD + 1) {
             preparedUnlock = session.prepare(session.dialect().releaseLock(session.key(), "?"));
@@ -69,6 +65,9 @@ final class NamedLocks {
 
     /** Tries to take distinct named locks in one statement, without waiting, and returns which ones it took. */
     List<Boolean> lockAll(List<String> namedLocks) throws SQLException {
+        if (namedLocks.size() == 1) {
+            return List.of(lock(namedLocks.get(0), 0));
+        }
         String results = queryEach(session.dialect().getLocks(session.key(), namedLocks));
         if (results.indexOf(MySqlDialect.NULL_RESULT) >= 0) {
             throw lockFailed();

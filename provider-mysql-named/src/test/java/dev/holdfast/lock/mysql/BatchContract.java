@@ -131,10 +131,13 @@ abstract class BatchContract {
     }
 
     private long updates() throws SQLException {
+        return statementCount("'Com_update','Com_update_multi'");
+    }
+
+    private long statementCount(String variables) throws SQLException {
         try (Connection admin = server.admin();
                 Statement statement = admin.createStatement();
-                var rows = statement.executeQuery(
-                        "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_update','Com_update_multi')")) {
+                var rows = statement.executeQuery("SHOW GLOBAL STATUS WHERE Variable_name IN (" + variables + ")")) {
             long sum = 0;
             while (rows.next()) {
                 sum += rows.getLong(2);
@@ -179,16 +182,6 @@ abstract class BatchContract {
     }
 
     @Test
-    void freeLockAndItsTokenTakeOneRequest() throws Exception {
-        hold("alone").release(Wait.in(LEASE));
-        link.dropNextReply();
-        var unused = Background.start(() -> hold("alone"));
-        Wait.until("the token is committed without any response", () -> counter("alone") == 102);
-        assertThat(server.isFree("alone")).isFalse();
-        server.killHolder("alone");
-    }
-
-    @Test
     void serverWithoutRoomForAPreparedStatementStillGrants() throws Exception {
         server.run("SET GLOBAL max_prepared_stmt_count=0");
         try {
@@ -199,6 +192,13 @@ abstract class BatchContract {
         } finally {
             server.run("SET GLOBAL max_prepared_stmt_count=DEFAULT");
         }
+    }
+
+    @Test
+    void freeLockNeedsNoPrepareStatement() throws Exception {
+        long before = statementCount("'Com_prepare_sql'");
+        assertThat(hold("alone").token()).hasValue(101);
+        assertThat(statementCount("'Com_prepare_sql'")).isEqualTo(before);
     }
 
     @Test

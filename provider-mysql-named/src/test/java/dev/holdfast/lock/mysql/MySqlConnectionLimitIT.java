@@ -43,7 +43,7 @@ class MySqlConnectionLimitIT {
     private long preparedExecutions() throws Exception {
         return server.queryNumber(
                 "SELECT COUNT_STAR FROM performance_schema.events_statements_summary_global_by_event_name"
-                        + " WHERE EVENT_NAME='statement/sql/execute_sql'");
+                        + " WHERE EVENT_NAME='statement/com/Execute'");
     }
 
     @Test
