@@ -38,6 +38,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol.Command;
+import redis.clients.jedis.RedisClient;
 
 /** Tests {@code wait-replicas=auto} while the replicas of one primary come, hang and go. */
 class RedisReplicaWaitIT {
@@ -134,6 +135,29 @@ class RedisReplicaWaitIT {
             }
             for (CompletableFuture<Lease> call : patient) {
                 assertThat(soon(call).release()).isEqualTo(ReleaseOutcome.RELEASED);
+            }
+        }
+    }
+
+    /** After a failover, the client also learns the size of a pool only when it has borrowed from it. */
+    @Test
+    void theCallsThatWaitFollowTheSizeOfTheApplicationsPool() throws Exception {
+        try (RedisClient application = RedisClient.create("127.0.0.1", primary.port());
+                LockClient client =
+                        LockClient.open(JedisLockProvider.on(application), LockOptions.parse("redis://" + AUTO))) {
+            application.getPool().setMaxTotal(32);
+            client.acquire(X).close();
+            replica.pause();
+            try {
+                for (int i = 0; i < 20; i++) {
+                    LockRequest request = LockRequest.of("n" + i).waitUpTo(Duration.ofMinutes(1));
+                    var unused = Background.start(() -> client.acquire(request));
+                }
+                Wait.until(
+                        "a quarter of the pool waits",
+                        () -> primary.info("clients").get("blocked_clients").equals("8"));
+            } finally {
+                replica.unpause();
             }
         }
     }

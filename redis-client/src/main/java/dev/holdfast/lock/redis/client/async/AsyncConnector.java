@@ -19,6 +19,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -39,7 +40,7 @@ public final class AsyncConnector implements NodeConnector {
     /** Holds one session at a time, and is given the next one when that has failed. */
     private static final class Lane {
         final AtomicReference<@Nullable CommandSession> session = new AtomicReference<>();
-        long idleSince;
+        volatile long idleSince;
     }
 
     private final AsyncServer server;
@@ -142,16 +143,21 @@ public final class AsyncConnector implements NodeConnector {
     @Override
     public List<?> exchangeBlocking(String operation, List<byte[][]> commands, boolean priority, long deadline)
             throws BackendException, InterruptedException {
+        closeExpiredLanes();
         Lane lane = Objects.requireNonNullElseGet(idle.pollFirst(), Lane::new);
         try {
-            CommandSession session = lane.session.get();
-            if (session != null && time.nanoTime() - lane.idleSince > MAX_IDLE) {
-                session.close();
-            }
             return exchange(lane, operation, commands, priority, deadline);
         } finally {
             lane.idleSince = time.nanoTime();
             idle.addFirst(lane);
+        }
+    }
+
+    private void closeExpiredLanes() {
+        for (Lane lane; (lane = idle.peekLast()) != null && time.nanoTime() - lane.idleSince > MAX_IDLE; ) {
+            if (idle.removeLastOccurrence(lane)) {
+                Optional.ofNullable(lane.session.get()).ifPresent(CommandSession::close);
+            }
         }
     }
 

@@ -35,7 +35,11 @@ public final class ReplicaWait {
     private static final Pattern WAIT_ERROR = Pattern.compile("(?is)^UNBLOCKED|^ERR WAIT|['`]wait['`]");
 
     /** The state of one primary. Renewals have their own permits, so that they never wait for a caller. */
-    private record Primary(OnlineReplicas replicas, Semaphore grants, Semaphore renewals) {}
+    private record Primary(OnlineReplicas replicas, int limit, Semaphore grants, Semaphore renewals) {
+        Primary(OnlineReplicas replicas, int limit) {
+            this(replicas, limit, new Semaphore(limit, true), new Semaphore(limit, true));
+        }
+    }
 
     private final int replicas;
     private final TimeSource time;
@@ -94,13 +98,17 @@ public final class ReplicaWait {
         }
     }
 
+    /** Follows the connector's limit, which changes when the size of an application's pool becomes known. */
     private Primary primary(NodeConnector node) {
-        return mutex.get(() -> primaries.computeIfAbsent(
-                node,
-                key -> new Primary(
-                        new OnlineReplicas(key.toString(), time),
-                        new Semaphore(key.blockingLimit(), true),
-                        new Semaphore(key.blockingLimit(), true))));
+        int limit = node.blockingLimit();
+        return mutex.get(() -> {
+            Primary known = primaries.get(node);
+            if (known == null || known.limit != limit) {
+                known = new Primary(known == null ? new OnlineReplicas(node.toString(), time) : known.replicas, limit);
+                primaries.put(node, known);
+            }
+            return known;
+        });
     }
 
     /** Returns the number of replicas that must acknowledge a script on this primary now. */
