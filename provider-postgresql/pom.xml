@@ -16,7 +16,7 @@
     <tests.classes>4</tests.classes>
     <tests.servers>3</tests.servers>
     <!-- The regression tier runs every family of checks on this backend. -->
-    <holdfast.tck.only />
+    <holdfast.tck.only/>
   </properties>
 
   <dependencies>

@@ -16,6 +16,7 @@ import org.testcontainers.containers.wait.strategy.Wait;
 import org.testcontainers.utility.DockerImageName;
 
 /** Runs the example on Redis with {@code fair=true}. */
+@Tag("full")
 class CouponSaleIT {
     private static final GenericContainer<?> REDIS = new GenericContainer<>(DockerImageName.parse("redis:8.0"))
             .withExposedPorts(6379)
@@ -44,7 +45,6 @@ class CouponSaleIT {
     }
 
     @Test
-    @Tag("full")
     void unevenlyLoadedClientsTakeTurns() throws Exception {
         IntUnaryOperator uneven = request -> request <= 5 ? 3 : request % 7 % 3;
         assertThat(run(uneven))

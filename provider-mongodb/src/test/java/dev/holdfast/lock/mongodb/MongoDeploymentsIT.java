@@ -45,6 +45,7 @@ class MongoDeploymentsIT {
     }
 
     @Test
+    @Tag("full")
     void aPrimaryWithOnlyAnArbiterConfirmsNothing() throws Exception {
         try (TestServers set =
                 TestServers.replicaSet(Duration.ofSeconds(5), node -> node, "", "priority: 0", "arbiterOnly: true")) {
