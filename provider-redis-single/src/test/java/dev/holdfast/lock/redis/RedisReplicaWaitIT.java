@@ -103,7 +103,7 @@ class RedisReplicaWaitIT {
     @ParameterizedTest
     @ValueSource(strings = {"URI", "Lettuce", "Redisson", "JedisPool"})
     void aSilentReplicaStopsOnlyGrantsUntilItResponds(String type) throws Exception {
-        List<InetSocketAddress> server = List.of(new InetSocketAddress("127.0.0.1", primary.port()));
+        List<InetSocketAddress> server = List.of(InetSocketAddress.createUnresolved("127.0.0.1", primary.port()));
         try (ApplicationClient application = type.equals("URI")
                         ? new ApplicationClient(new RedisLockProvider(), () -> "", () -> {})
                         : ApplicationClient.create(type, RedisTopology.SINGLE, server);
