@@ -261,13 +261,15 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                             client.acquireAll(List.of(LockRequest.of("a"), LockRequest.of("b"), LockRequest.of("c")))) {
                 closing = startClosing(client);
                 time.sleep(s(3));
+                assertThat(warnings).isEmpty();
+                time.sleep(s(1));
                 assertThat(other().tryAcquire(X)).isEmpty();
                 lease.ensureHeld();
                 permit.ensureHeld();
                 group.ensureHeld();
             }
             join(closing);
-            assertThat(since(0)).isLessThan(ms(3100));
+            assertThat(since(0)).isLessThan(ms(4100));
             assertThat(warnings).singleElement().asString().startsWith("Closing the client waits");
         });
     }
@@ -368,6 +370,23 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             join(startClosing(client));
             assertThat(server.size()).isZero();
             assertThat(leases).noneMatch(Lease::isHeld);
+        });
+    }
+
+    @Test
+    void aLoopEndsInTimeBesideThousandsOfPlainLeases() throws Exception {
+        timed(() -> {
+            LockClient client = open("close-timeout", "5s");
+            List<Lease> leases = new ArrayList<>();
+            while (leases.size() < 3000) {
+                leases.add(client.acquire(LockRequest.of("n" + leases.size())));
+            }
+            CompletableFuture<Boolean> closing = startClosing(client);
+            while (leases.get(0).isHeld()) {
+                time.sleep(ms(200));
+            }
+            assertThat(leases).allMatch(lease -> lease.release() == ReleaseOutcome.RELEASED);
+            join(closing);
         });
     }
 

@@ -39,10 +39,10 @@ final class Shutdown {
     /** The wait for plain leases ends this much earlier for each lock, so that thousands can still be released. */
     private static final long TIME_PER_RELEASE = Duration.ofMillis(1).toNanos();
 
-    /** A plain lease answers {@code isHeld()} with true for half of the close timeout, and at most this long. */
+    /** A plain lease answers {@code isHeld()} with true for half of the wait for it, and at most this long. */
     private static final long MAX_STOP_DELAY = Duration.ofSeconds(5).toNanos();
 
-    /** How long closing waits for holders before it names them in the log. */
+    /** How long closing waits for holders that know of it before it names them in the log. */
     private static final long REPORT_DELAY = Duration.ofSeconds(1).toNanos();
 
     private static final int MAX_REPORTED_HOLDERS = 10;
@@ -94,15 +94,14 @@ final class Shutdown {
         interrupted = Thread.interrupted();
         try {
             client.limiter().wakeAll();
-            long stopAt = time.nanoTime() + Math.min(config.closeTimeout() / 2, MAX_STOP_DELAY);
+            long stopAt = time.nanoTime() + Math.min((config.closeTimeout() - releaseTime()) / 2, MAX_STOP_DELAY);
             client.table().openLocks().forEach(lock -> lock.askToStopAt(stopAt));
             awaitHolders(HeldLock::protectsAnotherThread, timeoutAt);
             if (!Deadlines.hasPassed(time, timeoutAt)) {
                 // Loss listeners need time to stop their work, so they are called before the wait for plain leases.
                 endAndFree(lock -> !lock.isUsedByAnotherThread());
-                long releaseTime = client.table().openLocks().size() * TIME_PER_RELEASE;
-                awaitHolders(
-                        HeldLock::isUsedByAnotherThread, timeoutAt - Math.min(releaseTime, config.closeTimeout() / 2));
+                reportAt = stopAt + REPORT_DELAY;
+                awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt - releaseTime());
             }
             endAndFree(lock -> true);
             if (await(turnsEnded, deadline)) {
@@ -121,6 +120,11 @@ final class Shutdown {
                 Thread.currentThread().interrupt();
             }
         }
+    }
+
+    /** Returns the part of the close timeout that is kept for releasing the open locks, in nanoseconds. */
+    private long releaseTime() {
+        return Math.min(client.table().openLocks().size() * TIME_PER_RELEASE, config.closeTimeout() / 2);
     }
 
     /** The JVM halts when its hooks have returned. A body must not wait, because the first call waits for it. */
