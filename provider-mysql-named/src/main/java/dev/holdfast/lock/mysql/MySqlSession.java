@@ -144,6 +144,8 @@ final class MySqlSession {
 
     /** Limits the next statement to the time left in the request. */
     void applyDeadline() throws SQLException {
+        // The pool does not see the statements. This local call keeps it from taking the connection for abandoned.
+        var unused = connection.getNetworkTimeout();
         long left = Deadlines.ceilMillis(Duration.ofNanos(requestDeadline - time.nanoTime()));
         int millis = (int) Math.min(Integer.MAX_VALUE, Math.max(1, left));
         if (networkTimeoutMillis < millis || networkTimeoutMillis - millis > TIMEOUT_SLACK_MILLIS) {
@@ -325,8 +327,8 @@ final class MySqlSession {
     static void abort(Connection connection) {
         try {
             connection.abort(Runnable::run);
-        } catch (SQLException e) {
-            // The connection is already closed.
+        } catch (SQLException | RuntimeException e) {
+            // The connection is already closed. Druid then throws a NullPointerException.
         } finally {
             closeAborted(connection);
         }

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -77,6 +78,23 @@ abstract class PoolContract {
                 }
             }
             Wait.until("all connections are returned", () -> pool.borrowed().getAsInt() == 0);
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void renewalsResetTomcatsTimerForAbandonedConnections() throws Exception {
+        try (JdbcPool.Open pool = openPool(JdbcPool.TOMCAT)) {
+            var tomcat = (org.apache.tomcat.jdbc.pool.DataSource) pool.source();
+            tomcat.setJdbcInterceptors("ResetAbandonedTimer");
+            tomcat.setRemoveAbandoned(true);
+            tomcat.setRemoveAbandonedTimeout(4);
+            tomcat.setTimeBetweenEvictionRunsMillis(1000);
+            try (LockClient client = open(tomcat, "create-table", "false");
+                    Lease lease = client.acquire(LockRequest.of("long").lease(Duration.ofSeconds(3)))) {
+                Wait.pass(Duration.ofSeconds(9));
+                assertThat(server.isFree(lease.name())).isFalse();
+            }
         }
     }
 
