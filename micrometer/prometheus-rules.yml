@@ -1,14 +1,14 @@
 # Prometheus alerts for Holdfast's meters. Each alert keeps the labels of its series, including the instance.
 #
 # increase() cannot see an event that precedes the first scrape of its series, such as a failed call at startup.
-# The second line of each counter's expression covers that event.
+# The second line of each counter's expression covers that event, and tolerates an hour without scrapes.
 groups:
   - name: holdfast
     rules:
       - alert: HoldfastLeaseLost
         expr: |
           increase(holdfast_lock_losses_total{cause!="max_hold"}[5m]) > 0
-          or (holdfast_lock_losses_total{cause!="max_hold"} > 0 unless holdfast_lock_losses_total offset 5m)
+          or (holdfast_lock_losses_total{cause!="max_hold"} > 0 unless last_over_time(holdfast_lock_losses_total[1h] offset 5m))
         labels:
           severity: critical
         annotations:
@@ -17,7 +17,7 @@ groups:
       - alert: HoldfastAcquireFailed
         expr: |
           increase(holdfast_lock_acquire_seconds_count{outcome=~"unavailable|refused"}[5m]) > 0
-          or (holdfast_lock_acquire_seconds_count{outcome=~"unavailable|refused"} > 0 unless holdfast_lock_acquire_seconds_count offset 5m)
+          or (holdfast_lock_acquire_seconds_count{outcome=~"unavailable|refused"} > 0 unless last_over_time(holdfast_lock_acquire_seconds_count[1h] offset 5m))
         labels:
           severity: critical
         annotations:
@@ -26,7 +26,7 @@ groups:
       - alert: HoldfastRenewalUnanswered
         expr: |
           increase(holdfast_lock_renewals_total{outcome="unanswered"}[5m]) > 0
-          or (holdfast_lock_renewals_total{outcome="unanswered"} > 0 unless holdfast_lock_renewals_total offset 5m)
+          or (holdfast_lock_renewals_total{outcome="unanswered"} > 0 unless last_over_time(holdfast_lock_renewals_total[1h] offset 5m))
         labels:
           severity: warning
         annotations:
@@ -35,7 +35,7 @@ groups:
       - alert: HoldfastMaxHoldReached
         expr: |
           increase(holdfast_lock_losses_total{cause="max_hold"}[5m]) > 0
-          or (holdfast_lock_losses_total{cause="max_hold"} > 0 unless holdfast_lock_losses_total offset 5m)
+          or (holdfast_lock_losses_total{cause="max_hold"} > 0 unless last_over_time(holdfast_lock_losses_total[1h] offset 5m))
         labels:
           severity: warning
         annotations:

@@ -125,6 +125,9 @@ class PrometheusRulesTest {
         input.addAll(history("healthy", scrapes.healthy(), scrapes.healthy()));
         input.addAll(history("failing", scrapes.healthy(), scrapes.failed()));
         input.addAll(history("started", Map.of(), scrapes.failed()));
+        // One failed scrape must not make an old loss look new.
+        input.add(
+                "{series: 'holdfast_lock_losses_total{instance=\"gap\",cause=\"revoked\"}', values: '1x11 stale 1x7'}");
         List<String> alerts = Pattern.compile("- alert: (\\w+)")
                 .matcher(Files.readString(RULES))
                 .results()
@@ -141,6 +144,7 @@ class PrometheusRulesTest {
                     promql_expr_test:
                       - {expr: ALERTS, eval_time: 9m, exp_samples: []}
                       - {expr: 'group by (alertname, instance) (ALERTS)', eval_time: 11m, exp_samples: [%s]}
+                      - {expr: 'ALERTS{instance="gap"}', eval_time: 17m, exp_samples: []}
                       - {expr: 'ALERTS{alertname!="HoldfastLockHeldTooLong"}', eval_time: 18m, exp_samples: []}
                 """.formatted(
                         RULES, String.join(", ", input), String.join(", ", alerts)));
