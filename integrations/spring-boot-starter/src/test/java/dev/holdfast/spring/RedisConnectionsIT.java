@@ -104,8 +104,10 @@ class RedisConnectionsIT {
         }
     }
 
-    private void assertWaitsForTheReplica(Supplier<RedisConnectionFactory> factory, RedisSentinels servers) {
+    private void assertWaitsForTheReplica(Supplier<RedisConnectionFactory> factory, RedisSentinels servers)
+            throws Exception {
         RedisProcess primary = servers.primary();
+        servers.awaitAcknowledgement(primary);
         primary.call("CONFIG", "RESETSTAT");
         // One WAIT tests the permission, and the second follows the grant.
         assertLocks(

@@ -140,6 +140,8 @@ class RedisFailoverTrialIT {
         boolean cluster = topology == RedisTopology.CLUSTER;
         deployment = keep(cluster ? RedisCluster.start() : RedisSentinels.start());
         primary = deployment.primaryOf(key("x"));
+        primary.call("SET", key("x"), "");
+        deployment.awaitAcknowledgement(primary);
         for (String layout : List.of("holdfast", "redisson")) {
             addByUri(layout + "-layout", "layout=" + layout, UnaryOperator.identity());
         }

@@ -200,6 +200,13 @@ public abstract sealed class RedisDeployment implements AutoCloseable permits Re
                         && Long.parseLong(partnerOf(primary).info("master_repl_offset")) >= offset);
     }
 
+    /** Waits until the primary's replica has acknowledged a write, before which a client takes it for still loading. */
+    public final void awaitAcknowledgement(RedisProcess primary) throws Exception {
+        Wait.until(
+                "the replica of " + primary + " has acknowledged a write",
+                () -> primary.info("slave0").matches(".*state=online,offset=[1-9].*"));
+    }
+
     @Override
     public final void close() throws IOException {
         host.close();
