@@ -1,14 +1,12 @@
 package dev.holdfast.spring;
 
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LockClient;
+import dev.holdfast.spring.internal.scope.LockScope;
+import dev.holdfast.spring.internal.scope.ReactiveBinding;
+import dev.holdfast.spring.internal.scope.ThreadScopes;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.BiPredicate;
-import java.util.function.Function;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a {@link DistributedLock} method access to its lease, on the thread that runs the method. A method that returns
@@ -16,26 +14,6 @@ import org.jspecify.annotations.Nullable;
  * anywhere in its coroutine.
  */
 public final class CurrentLock {
-    private static final ThreadLocal<@Nullable Binding> REACTIVE = new ThreadLocal<>();
-
-    /** The leases of a reactive call, and the number of blocking calls that enclose it on its thread. */
-    record Binding(
-            Collection<String> names,
-            Function<String, @Nullable Lease> leases,
-            BiPredicate<LockClient, String> holdsShared,
-            int depth) {
-        Binding(
-                Collection<String> names,
-                Function<String, @Nullable Lease> leases,
-                BiPredicate<LockClient, String> holdsShared) {
-            this(names, leases, holdsShared, ThreadScopes.current().running().size());
-        }
-
-        Binding onThisThread() {
-            return new Binding(names, leases, holdsShared);
-        }
-    }
-
     private CurrentLock() {}
 
     /**
@@ -45,7 +23,7 @@ public final class CurrentLock {
      */
     public static Lease lease() {
         List<LockScope> running = ThreadScopes.current().running();
-        Binding reactive = REACTIVE.get();
+        ReactiveBinding reactive = ReactiveBinding.current();
         if (running.isEmpty() && reactive == null) {
             throw new IllegalStateException("No @DistributedLock method is running on this thread."
                     + " Call it through its Spring bean, and read the lease before changing threads");
@@ -66,7 +44,7 @@ public final class CurrentLock {
      */
     public static Lease lease(String name) {
         ThreadScopes thread = ThreadScopes.current();
-        Binding reactive = REACTIVE.get();
+        ReactiveBinding reactive = ReactiveBinding.current();
         Lease outer = reactive == null ? null : reactive.leases().apply(name);
         if (reactive != null
                 && outer != null
@@ -77,37 +55,5 @@ public final class CurrentLock {
                 .map(scope -> scope.lease(name))
                 .or(() -> Optional.ofNullable(outer))
                 .orElseThrow(() -> new IllegalStateException("No @DistributedLock call on this thread holds " + name));
-    }
-
-    /** Returns whether a blocking or reactive call on this thread, or its transaction, holds the lock shared. */
-    static boolean holdsShared(LockClient client, String name) {
-        Binding reactive = REACTIVE.get();
-        return (reactive != null && reactive.holdsShared().test(client, name))
-                || ThreadScopes.current()
-                        .holding(client, name)
-                        .filter(scope -> scope.lease(name).isShared())
-                        .isPresent();
-    }
-
-    /** Returns whether the reactive call that runs on this thread has the lease. */
-    static boolean isInReactiveCall(Lease lease) {
-        Binding reactive = REACTIVE.get();
-        return reactive != null && lease.equals(reactive.leases().apply(lease.name()));
-    }
-
-    /** Sets the reactive call that runs on this thread, and returns the previous one. */
-    static @Nullable Binding bind(@Nullable Binding binding) {
-        Binding previous = REACTIVE.get();
-        REACTIVE.set(binding);
-        return previous;
-    }
-
-    static <T> T with(Binding binding, Supplier<T> action) {
-        Binding previous = bind(binding);
-        try {
-            return action.get();
-        } finally {
-            bind(previous);
-        }
     }
 }

@@ -1,5 +1,12 @@
 package dev.holdfast.spring;
 
+import dev.holdfast.spring.internal.advice.LockInterceptor;
+import dev.holdfast.spring.internal.advice.ReactiveAdvisors;
+import dev.holdfast.spring.internal.blocking.BlockingLocking;
+import dev.holdfast.spring.internal.fence.FencedMethods;
+import dev.holdfast.spring.internal.method.LockAnnotations;
+import dev.holdfast.spring.internal.method.LockedMethods;
+import dev.holdfast.spring.internal.transaction.LockTransactions;
 import java.lang.reflect.Method;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.config.AopConfigUtils;
@@ -25,28 +32,33 @@ import org.springframework.core.type.AnnotationMetadata;
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 @Import(LockAnnotationConfiguration.ProxyRegistrar.class)
 final class LockAnnotationConfiguration {
-    /** Inside Spring Security's checks, and outside transactions and caching with their default order. */
-    static final int ORDER = 10_000;
-
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Advisor holdfastLockAdvisor(LockedMethods methods, ListableBeanFactory beans) {
+    static Advisor holdfastLockAdvisor(LockedMethods methods, FencedMethods fences, ListableBeanFactory beans) {
         StaticMethodMatcherPointcut pointcut = new StaticMethodMatcherPointcut() {
             @Override
             public boolean matches(Method method, Class<?> targetClass) {
-                return LockedMethods.isAnnotated(method, targetClass);
+                return LockAnnotations.isAnnotated(method, targetClass);
             }
         };
         pointcut.setClassFilter(type -> AnnotationUtils.isCandidateClass(type, DistributedLock.class));
-        DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(pointcut, new LockInterceptor(methods, beans));
-        advisor.setOrder(ORDER);
+        DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(
+                pointcut, new LockInterceptor(methods, new BlockingLocking(beans, fences::guard)));
+        advisor.setOrder(LockedMethods.ADVISOR_ORDER);
         return advisor;
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static LockedMethods holdfastLockValidator(Environment environment, ConfigurableListableBeanFactory beans) {
-        return new LockedMethods(environment, beans);
+    static LockedMethods holdfastLockValidator(
+            Environment environment, ConfigurableListableBeanFactory beans, FencedMethods fences) {
+        return new LockedMethods(environment, beans, fences::prepare);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static FencedMethods holdfastFencedMethods(Environment environment, ListableBeanFactory beans) {
+        return new FencedMethods(environment, beans);
     }
 
     @Bean

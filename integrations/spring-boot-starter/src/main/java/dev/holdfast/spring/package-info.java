@@ -1,4 +1,22 @@
-/** Spring Boot auto-configuration and the {@link dev.holdfast.spring.DistributedLock} annotation. */
+/**
+ * Spring Boot auto-configuration and the {@link dev.holdfast.spring.DistributedLock} annotation.
+ *
+ * <p>The implementation is in the packages under {@code internal}, which are not API. Each of them uses only packages
+ * that follow it in this list, and nothing from this package except the annotation.
+ *
+ * <ul>
+ *   <li>{@code lifecycle}: startup checks, health, and the order in which lock clients open and close.
+ *   <li>{@code advice}: the interceptor, through which every annotated call enters.
+ *   <li>{@code fence}: {@code fenced = true}. Only the configuration in this package refers to it.
+ *   <li>{@code blocking} and {@code reactive}: the course of one call.
+ *   <li>{@code transaction}: the listener on Spring's transaction managers, {@code @Transactional}, and JPA.
+ *   <li>{@code scope}: the locks that a thread's calls and transactions hold, and {@code CallGuard}, through which the
+ *       fence joins a call.
+ *   <li>{@code method}: the validated settings of each annotated method.
+ *   <li>{@code name}: the expressions of lock names.
+ *   <li>{@code connection}: the properties, and the default client on the application's connections.
+ * </ul>
+ */
 @NullMarked
 package dev.holdfast.spring;
 

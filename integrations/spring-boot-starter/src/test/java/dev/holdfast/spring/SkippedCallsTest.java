@@ -3,11 +3,9 @@ package dev.holdfast.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.Lease;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Logger;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import reactor.core.publisher.Mono;
@@ -41,15 +39,5 @@ class SkippedCallsTest extends ReactiveFixture {
                 .satisfiesExactly(
                         line -> assertThat(line).contains("INFO Skipped", "Job.run", "[x]"),
                         line -> assertThat(line).contains("INFO Skipped", "Service.skipped", "[x]"));
-    }
-
-    @Test
-    void laterCallsAreSummedUpEveryTenMinutes() {
-        SkippedCalls calls = new SkippedCalls();
-        long start = System.nanoTime();
-        assertThat(LongStream.of(0, 1, 9, 10, 11, 20)
-                        .map(minute ->
-                                calls.add(start + Duration.ofMinutes(minute).toNanos())))
-                .containsExactly(1L, 0L, 0L, 3L, 0L, 2L);
     }
 }

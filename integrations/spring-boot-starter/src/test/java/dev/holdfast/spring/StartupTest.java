@@ -13,6 +13,7 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.micrometer.LockMetrics;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.spring.internal.connection.ApplicationConnections;
+import dev.holdfast.spring.internal.lifecycle.LockConfigurationFailureAnalyzer;
 import dev.holdfast.spring.shop.Shop;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;

@@ -1,5 +1,7 @@
 package dev.holdfast.spring.internal.connection;
 
+import static dev.holdfast.spring.internal.StarterLog.LOG;
+
 import com.mongodb.client.MongoClient;
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.LockClient;
@@ -35,7 +37,6 @@ public final class ApplicationConnections implements AutoCloseable {
     /** The name under which this object must be registered. */
     public static final String BEAN_NAME = "holdfastConnections";
 
-    private static final System.Logger LOG = System.getLogger("dev.holdfast.spring");
     private static final String MONGO_TEMPLATE = "org.springframework.data.mongodb.core.MongoTemplate";
     private static final Set<String> MONGODB_SCHEMES = Set.of("mongodb", "mongodb+srv");
 

@@ -1,0 +1,12 @@
+package dev.holdfast.shedlock;
+
+import dev.holdfast.lock.tck.arch.ApiListing;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+class ShedLockApiTest {
+    @Test
+    void publicApi() {
+        ApiListing.verify(HoldfastLockProvider.class, Path.of("api.txt"));
+    }
+}

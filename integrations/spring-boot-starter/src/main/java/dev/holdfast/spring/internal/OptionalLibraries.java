@@ -1,0 +1,26 @@
+package dev.holdfast.spring.internal;
+
+import dev.holdfast.spring.DistributedLock;
+import org.springframework.core.KotlinDetector;
+import org.springframework.util.ClassUtils;
+
+/** Tells which of the libraries that {@link DistributedLock} cooperates with are on the class path. */
+public final class OptionalLibraries {
+    public static final boolean TRANSACTIONS = isPresent("org.springframework.transaction.TransactionManager");
+    public static final boolean TRANSACTION_LISTENERS =
+            isPresent("org.springframework.transaction.ConfigurableTransactionManager");
+    public static final boolean JDBC =
+            TRANSACTIONS && isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
+    public static final boolean JPA = TRANSACTIONS
+            && isPresent("org.springframework.orm.jpa.EntityManagerHolder")
+            && isPresent("jakarta.persistence.EntityManager");
+    public static final boolean HIBERNATE = JPA && isPresent("org.hibernate.Session");
+    public static final boolean COROUTINES =
+            isPresent("kotlinx.coroutines.reactor.MonoKt") && KotlinDetector.isKotlinReflectPresent();
+
+    private OptionalLibraries() {}
+
+    private static boolean isPresent(String className) {
+        return ClassUtils.isPresent(className, OptionalLibraries.class.getClassLoader());
+    }
+}

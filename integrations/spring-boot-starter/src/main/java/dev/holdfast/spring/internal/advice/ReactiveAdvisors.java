@@ -1,0 +1,81 @@
+package dev.holdfast.spring.internal.advice;
+
+import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.method.LockAnnotations;
+import dev.holdfast.spring.internal.method.LockedMethods;
+import dev.holdfast.spring.internal.method.MethodSignature;
+import dev.holdfast.spring.internal.reactive.ReactiveLocking;
+import dev.holdfast.spring.internal.transaction.CallerTransactions;
+import java.lang.reflect.Method;
+import java.util.stream.Stream;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.springframework.aop.Advisor;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Checks the advice of reactive methods, and appends {@link ReactiveLocking#run} to it. No advisor's order could
+ * guarantee that position, because Spring's transactions have the lowest precedence by default.
+ */
+public final class ReactiveAdvisors implements SmartInstantiationAwareBeanPostProcessor {
+    private final LockedMethods methods;
+    private final BeanFactory beans;
+
+    public ReactiveAdvisors(LockedMethods methods, BeanFactory beans) {
+        this.methods = methods;
+        this.beans = beans;
+    }
+
+    @Override
+    public Object getEarlyBeanReference(Object bean, String name) {
+        return postProcessAfterInitialization(bean, name);
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        if (bean instanceof Advised proxy
+                && Stream.of(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() instanceof LockInterceptor)
+                && Stream.of(proxy.getAdvisors()).noneMatch(Innermost.class::isInstance)) {
+            Class<?> type = AopUtils.getTargetClass(bean);
+            Innermost innermost = new Innermost(methods);
+            Method[] reactive = ReflectionUtils.getUniqueDeclaredMethods(
+                    type, ReflectionUtils.USER_DECLARED_METHODS.and(method -> innermost.matches(method, type)));
+            if (reactive.length > 0) {
+                Stream.of(reactive).forEach(method -> checkTransaction(proxy.getAdvisors(), method, type));
+                proxy.addAdvisor(innermost);
+            }
+        }
+        return bean;
+    }
+
+    private void checkTransaction(Advisor[] advisors, Method method, Class<?> type) {
+        boolean locked = false;
+        for (Advisor advisor : advisors) {
+            locked |= advisor.getAdvice() instanceof LockInterceptor;
+            String problem = OptionalLibraries.TRANSACTIONS
+                    ? CallerTransactions.reactiveProblem(advisor.getAdvice(), locked, method, type, beans)
+                    : null;
+            if (problem != null) {
+                throw LockedMethods.refusal(method, problem);
+            }
+        }
+    }
+
+    @SuppressWarnings("serial")
+    private static final class Innermost extends StaticMethodMatcherPointcutAdvisor {
+        Innermost(LockedMethods methods) {
+            super((MethodInterceptor) call -> ReactiveLocking.run(methods.get(call), call));
+        }
+
+        /** Validates nothing, because the type can be a JDK proxy with final methods, such as a repository's. */
+        @Override
+        public boolean matches(Method method, Class<?> type) {
+            return LockAnnotations.isAnnotated(method, type)
+                    && MethodSignature.isReactive(AopUtils.getMostSpecificMethod(method, type));
+        }
+    }
+}

@@ -1,0 +1,123 @@
+package dev.holdfast.spring.internal.blocking;
+
+import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.method.LockedMethod;
+import dev.holdfast.spring.internal.scope.CallGuard;
+import dev.holdfast.spring.internal.scope.LockScope;
+import dev.holdfast.spring.internal.scope.ReactiveBinding;
+import dev.holdfast.spring.internal.scope.ThreadScopes;
+import dev.holdfast.spring.internal.transaction.CallerTransactions;
+import dev.holdfast.spring.internal.transaction.PersistenceContexts;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.BeanFactory;
+
+/** Runs a blocking method under its locks, and keeps them until a returned future has completed. */
+public final class BlockingLocking {
+    private static final String LOADED_ENTITIES =
+            "the persistence context has entities that were loaded before the lock was acquired. JPA does not"
+                    + " reload them, so changing one can overwrite the previous holder's update. Set"
+                    + " spring.jpa.open-in-view=false, load entities only under the lock, or call"
+                    + " EntityManager.refresh on them";
+
+    private final @Nullable CallerTransactions transactions;
+    private final Function<LockedMethod, CallGuard> guards;
+
+    /** Takes a function that returns the guard for a new call, or throws to refuse the call. */
+    public BlockingLocking(BeanFactory beans, Function<LockedMethod, CallGuard> guards) {
+        transactions = OptionalLibraries.TRANSACTIONS ? new CallerTransactions(beans) : null;
+        this.guards = guards;
+    }
+
+    public @Nullable Object lock(LockedMethod method, MethodInvocation call) throws Throwable {
+        List<LockRequest> requests = method.requests(Objects.requireNonNull(call.getThis()), call.getArguments());
+        ThreadScopes thread = ThreadScopes.current();
+        for (LockRequest request : requests) {
+            method.requireNoUpgrade(request, ReactiveBinding.threadHoldsShared(method.client(), request.name()));
+        }
+        boolean reenters = requests.stream()
+                .allMatch(request ->
+                        thread.holding(method.client(), request.name()).isPresent());
+        CallGuard guard = guards.apply(method);
+        long startedAtNanos = System.nanoTime();
+        LockScope scope = ScopeAcquisition.acquire(method, requests, guard, call.getMethod());
+        if (scope == null) {
+            return skip(method, requests);
+        }
+        try {
+            Object result;
+            try {
+                if (transactions != null) {
+                    List<Object> suspended = transactions.join(scope, call.getMethod(), method.targetClass());
+                    if (OptionalLibraries.HIBERNATE && !reenters && PersistenceContexts.haveEntities(suspended)) {
+                        method.log().warnOnce(LOADED_ENTITIES);
+                    }
+                }
+                if (!guard.admit(scope, method.remainingWait(startedAtNanos))) {
+                    return skip(method, requests);
+                }
+                result = call.proceed();
+                guard.methodReturned();
+                if (result instanceof CompletionStage<?>) {
+                    scope.futureStarted();
+                } else {
+                    scope.ensureHeldAfterWork();
+                }
+            } finally {
+                scope.methodEnded();
+            }
+            if (result instanceof CompletionStage<?> stage) {
+                CompletableFuture<?> afterRelease = releaseWhenComplete(scope, stage);
+                return method.method().getReturnType().isAssignableFrom(CompletableFuture.class)
+                        ? afterRelease
+                        : result;
+            }
+            scope.ensureNotLost();
+            return result;
+        } catch (LeaseLostException loss) {
+            throw scope.withOutcome(loss);
+        }
+    }
+
+    private static @Nullable Object skip(LockedMethod method, List<LockRequest> requests) {
+        method.log().skipped(requests);
+        return method.returns(Optional.class) ? Optional.empty() : null;
+    }
+
+    /** Returns a future that completes after the release. Cancelling it does not free a lock that the work needs. */
+    private static <T> CompletableFuture<T> releaseWhenComplete(LockScope scope, CompletionStage<T> work) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        var unused = work.whenComplete((value, failure) -> {
+                    try {
+                        if (failure == null) {
+                            scope.ensureHeldAfterWork();
+                        }
+                    } finally {
+                        scope.futureEnded();
+                    }
+                    if (failure == null) {
+                        scope.ensureNotLost();
+                    }
+                })
+                .whenComplete((value, failure) -> {
+                    if (failure == null) {
+                        result.complete(value);
+                    } else if (failure instanceof CompletionException
+                            && failure.getCause() instanceof LeaseLostException loss) {
+                        result.completeExceptionally(new CompletionException(scope.withOutcome(loss)));
+                    } else {
+                        result.completeExceptionally(failure);
+                    }
+                });
+        return result;
+    }
+}

@@ -1,0 +1,94 @@
+package dev.holdfast.spring.internal.blocking;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseGroup;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockTimeoutException;
+import dev.holdfast.spring.internal.method.LockedMethod;
+import dev.holdfast.spring.internal.scope.CallGuard;
+import dev.holdfast.spring.internal.scope.LockScope;
+import dev.holdfast.spring.internal.scope.SharedPermit;
+import dev.holdfast.spring.internal.scope.ThreadScopes;
+import java.lang.reflect.Method;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.springframework.util.ReflectionUtils;
+
+/** Acquires or reenters the locks of a blocking call. */
+final class ScopeAcquisition {
+    private ScopeAcquisition() {}
+
+    /** Acquires the locks and enters their scope. Returns null if the method is to be skipped. */
+    static @Nullable LockScope acquire(
+            LockedMethod method, List<LockRequest> requests, CallGuard guard, Method declared)
+            throws InterruptedException {
+        LockClient client = method.client();
+        try {
+            Map<String, Object> owners = owners(method, requests, guard);
+            if (owners == null) {
+                return null;
+            }
+            if (method.permits() > 1) {
+                return acquirePermit(method, requests.get(0), owners);
+            }
+            List<LockRequest> owned = requests.stream()
+                    .map(request -> request.owner(Objects.requireNonNull(owners.get(request.name()))))
+                    .toList();
+            Optional<LeaseGroup> group =
+                    method.skipIfBusy() ? client.tryAcquireAll(owned) : Optional.of(client.acquireAll(owned));
+            return group.map(leases -> LockScope.enter(client, leases, owners, guard))
+                    .orElse(null);
+        } catch (InterruptedException e) {
+            if (ReflectionUtils.declaresException(declared, InterruptedException.class)) {
+                throw e;
+            }
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("Interrupted while waiting for the lock of " + declared.getName(), e);
+        }
+    }
+
+    private static @Nullable LockScope acquirePermit(
+            LockedMethod method, LockRequest request, Map<String, Object> owners) throws InterruptedException {
+        LockClient client = method.client();
+        if (owners.get(request.name()) instanceof SharedPermit held && held.retain()) {
+            return LockScope.enter(client, request.name(), held);
+        }
+        Optional<Lease> lease = method.skipIfBusy() ? client.tryAcquire(request) : Optional.of(client.acquire(request));
+        return lease.map(permit -> LockScope.enter(client, request.name(), new SharedPermit(permit, method.permits())))
+                .orElse(null);
+    }
+
+    /**
+     * Returns an owner for each lock: that of the scope to reenter, or a new one. An exclusive lock that a
+     * transaction keeps is reentered only after the scope's future has completed. Returns null if the method is to be skipped.
+     */
+    private static @Nullable Map<String, Object> owners(
+            LockedMethod method, List<LockRequest> requests, CallGuard guard) throws InterruptedException {
+        ThreadScopes thread = ThreadScopes.current();
+        long startedAt = System.nanoTime();
+        Map<String, Object> owners = new HashMap<>();
+        for (LockRequest request : requests) {
+            LockScope holder = thread.holding(method.client(), request.name()).orElse(null);
+            if (holder != null) {
+                method.requireSamePermits(
+                        request, holder.owner(request.name()) instanceof SharedPermit held ? held.permits() : 1);
+            }
+            if (holder != null
+                    && !holder.lease(request.name()).isShared()
+                    && !holder.awaitFuture(method.remainingWait(startedAt).toNanos())) {
+                if (method.skipIfBusy()) {
+                    return null;
+                }
+                throw new LockTimeoutException("Timed out waiting for " + request + ", which the future of an earlier"
+                        + " call in this transaction still needs; wait for that future, or raise waitUpTo");
+            }
+            owners.put(request.name(), guard.owner(method, request, holder));
+        }
+        return owners;
+    }
+}

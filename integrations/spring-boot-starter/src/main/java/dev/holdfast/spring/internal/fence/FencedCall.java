@@ -1,0 +1,114 @@
+package dev.holdfast.spring.internal.fence;
+
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockTimeoutException;
+import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.method.LockedMethod;
+import dev.holdfast.spring.internal.scope.CallGuard;
+import dev.holdfast.spring.internal.scope.LockScope;
+import dev.holdfast.spring.internal.scope.OpenTransaction;
+import dev.holdfast.spring.internal.transaction.PersistenceContexts;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Claims the fences of one call, and verifies them before each of its commits. */
+final class FencedCall implements CallGuard {
+    private static final String STALE_SNAPSHOT =
+            "the call joins a transaction at REPEATABLE READ. If that transaction has read"
+                    + " anything, the method sees the data from before the lock, and can lose updates despite the"
+                    + " fence. Name the lock on the outermost transactional method, or use READ COMMITTED";
+    private static final String NOTHING_FENCED =
+            "fenced = true protected nothing, because the call ran no read-write transaction on the fenced"
+                    + " database. Add @Transactional";
+
+    private final LockedMethod method;
+    private final FencedDatabase database;
+
+    /** In the order of their locks' names. */
+    private final List<FencedOwner> owners = new ArrayList<>();
+
+    private boolean hadFencedTransaction;
+
+    FencedCall(LockedMethod method, FencedDatabase database) {
+        this.method = method;
+        this.database = database;
+    }
+
+    @Override
+    public Object owner(LockedMethod method, LockRequest request, @Nullable LockScope holder) {
+        FencedOwner owner =
+                holder == null ? new FencedOwner(method, request, database) : reenter(holder, request.name());
+        owners.add(owner);
+        return owner;
+    }
+
+    /** Refuses a holder without a claim, because a late claim would not cover that holder's reads. */
+    private FencedOwner reenter(LockScope holder, String name) {
+        if (holder.owner(name) instanceof FencedOwner owner && owner.database().isSameAs(database)) {
+            return owner;
+        }
+        throw new IllegalStateException(
+                LockedMethod.describe(method.method()) + " has fenced = true, but its caller or its"
+                        + " transaction holds " + holder.lease(name) + " without a fence on the same database; set"
+                        + " fenced = true on the method that takes the lock first");
+    }
+
+    @Override
+    public void transactionJoined(OpenTransaction transaction) {
+        if (!transaction.isReadOnly() && database.runs(transaction)) {
+            hadFencedTransaction = true;
+            transaction.addCommitCheck(() -> verify(transaction));
+        }
+    }
+
+    @Override
+    public boolean admit(LockScope scope, Duration remainingWait) {
+        long startedAtNanos = System.nanoTime();
+        OpenTransaction caller = OpenTransaction.active().stream()
+                .filter(transaction -> transaction.keeps(scope) && database.runs(transaction))
+                .findFirst()
+                .orElse(null);
+        try {
+            for (FencedOwner owner : owners) {
+                owner.claim(scope, caller, remainingWait.minusNanos(System.nanoTime() - startedAtNanos));
+            }
+        } catch (LockTimeoutException busy) {
+            // A failed statement can abort the caller's transaction, which a silent skip would hide.
+            if (method.skipIfBusy() && caller == null) {
+                return false;
+            }
+            throw busy;
+        }
+        if (caller != null
+                && owners.stream().anyMatch(owner -> owner.isClaimedBy(scope))
+                && !method.log().hasWarned(STALE_SNAPSHOT)
+                && database.readsSnapshot()) {
+            method.log().warnOnce(STALE_SNAPSHOT);
+        }
+        scope.ensureHeld();
+        return true;
+    }
+
+    private void verify(OpenTransaction transaction) {
+        // Spring also commits a JPA transaction that has failed, in order to get the provider's exception.
+        if (OptionalLibraries.JPA && PersistenceContexts.isRollbackOnly(transaction.resource())) {
+            return;
+        }
+        owners.forEach(owner -> owner.verify(transaction));
+    }
+
+    @Override
+    public void methodReturned() {
+        if (!hadFencedTransaction) {
+            method.log().warnOnce(NOTHING_FENCED);
+        }
+    }
+
+    /** Deletes the claims only now, because that needs a connection, and waiters for the lock may hold all of the pool's. */
+    @Override
+    public void scopeEnded(LockScope scope) {
+        owners.forEach(owner -> owner.scopeEnded(scope));
+    }
+}

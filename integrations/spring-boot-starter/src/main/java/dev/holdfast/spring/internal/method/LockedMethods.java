@@ -1,0 +1,105 @@
+package dev.holdfast.spring.internal.method;
+
+import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.spring.DistributedLock;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.MethodClassKey;
+import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.core.annotation.MergedAnnotation;
+import org.springframework.core.env.Environment;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/** Finds the {@link DistributedLock} methods of beans, and rejects a bean that cannot be locked as annotated. */
+public final class LockedMethods implements BeanPostProcessor, SmartInitializingSingleton {
+    /** The order of the lock's advisor: inside Spring Security's checks, and outside transactions and caching by default. */
+    public static final int ADVISOR_ORDER = 10_000;
+
+    private final Environment environment;
+    private final ConfigurableListableBeanFactory beans;
+    private final Consumer<LockedMethod> prepare;
+    private final Set<Class<?>> validated = ConcurrentHashMap.newKeySet();
+    private final Map<MethodClassKey, LockedMethod> methods = new ConcurrentHashMap<>();
+
+    /** Whether the eager beans exist, and so the database's migrations have run. */
+    private volatile boolean started;
+
+    /** Takes an action that prepares each method for its calls, once the database's migrations have run. */
+    public LockedMethods(
+            Environment environment, ConfigurableListableBeanFactory beans, Consumer<LockedMethod> prepare) {
+        this.prepare = prepare;
+        this.environment = environment;
+        this.beans = beans;
+    }
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        Class<?> type = ClassUtils.getUserClass(bean);
+        if (!validated.contains(type) && AnnotationUtils.isCandidateClass(type, DistributedLock.class)) {
+            List<MergedAnnotation<DistributedLock>> onClass = LockAnnotations.search(type);
+            if (!onClass.isEmpty()) {
+                throw new LockConfigurationException(
+                        "@DistributedLock cannot be applied to the class " + type.getName(),
+                        List.of("an annotation on a class or interface locks nothing; move @"
+                                + onClass.get(0).getRoot().getType().getSimpleName() + " to the methods"));
+            }
+            ReflectionUtils.doWithMethods(
+                    type,
+                    method -> validate(method, type),
+                    ReflectionUtils.USER_DECLARED_METHODS.and(
+                            method -> !LockAnnotations.of(method).isEmpty()));
+            validated.add(type);
+        }
+        return bean;
+    }
+
+    private void validate(Method method, Class<?> type) {
+        LockedMethod locked = get(method, type);
+        if (started) {
+            prepare.accept(locked);
+        }
+    }
+
+    @Override
+    public void afterSingletonsInstantiated() {
+        methods.values().forEach(method -> method.checkBackend(beans));
+        methods.values().forEach(prepare);
+        started = true;
+    }
+
+    /**
+     * Returns the settings of an annotated method.
+     *
+     * @throws LockConfigurationException if the method cannot be locked as annotated
+     */
+    private LockedMethod get(Method method, Class<?> targetClass) {
+        Method specific = AopUtils.getMostSpecificMethod(method, targetClass);
+        return methods.computeIfAbsent(new MethodClassKey(specific, targetClass), key -> {
+            try {
+                return new LockedMethod(specific, targetClass, environment, beans);
+            } catch (IllegalArgumentException e) {
+                throw refusal(specific, String.valueOf(e.getMessage()));
+            }
+        });
+    }
+
+    public LockedMethod get(MethodInvocation call) {
+        return get(call.getMethod(), AopUtils.getTargetClass(Objects.requireNonNull(call.getThis())));
+    }
+
+    public static LockConfigurationException refusal(Method method, String problem) {
+        return new LockConfigurationException(
+                "@DistributedLock cannot be applied to " + LockedMethod.describe(method), List.of(problem));
+    }
+}

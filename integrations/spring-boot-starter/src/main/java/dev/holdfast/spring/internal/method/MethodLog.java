@@ -1,0 +1,51 @@
+package dev.holdfast.spring.internal.method;
+
+import static dev.holdfast.spring.internal.StarterLog.LOG;
+
+import dev.holdfast.lock.LockRequest;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Logs the messages about one annotated method, and limits how often each one appears. */
+public final class MethodLog {
+    private final String method;
+    private final Set<String> warned = ConcurrentHashMap.newKeySet();
+    private final SkippedCalls skipped = new SkippedCalls();
+
+    MethodLog(Method method) {
+        this.method = LockedMethod.describe(method);
+    }
+
+    void warn(String problem) {
+        LOG.log(System.Logger.Level.WARNING, "@DistributedLock on " + method + ": " + problem);
+    }
+
+    /** Logs a constant text the first time that it is passed. */
+    public void warnOnce(String problem) {
+        if (warned.add(problem)) {
+            warn(problem + ". This warning is logged once per method");
+        }
+    }
+
+    public boolean hasWarned(String problem) {
+        return warned.contains(problem);
+    }
+
+    public void failedAfterCancellation(Throwable failure) {
+        LOG.log(System.Logger.Level.WARNING, method + " failed after its caller had cancelled", failure);
+    }
+
+    public void skipped(List<LockRequest> requests) {
+        long count = skipped.add(System.nanoTime());
+        if (count > 0) {
+            LOG.log(
+                    System.Logger.Level.INFO,
+                    "Skipped " + method
+                            + (count > 1 ? " " + count + " times since the last such message" : "")
+                            + ", because " + requests.get(0) + (requests.size() > 1 ? " or another of its locks" : "")
+                            + " was busy. If no instance runs the method, find the holder with holdfast list");
+        }
+    }
+}

@@ -1,0 +1,30 @@
+package dev.holdfast.spring.internal.method;
+
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * The merged attributes of a method's annotations.
+ *
+ * @param onCancel either "finish" or "cancel", or empty if the application has not chosen
+ * @param client the name of the client's bean, or empty for the only or primary client
+ */
+record MethodSettings(
+        List<NamedLock> locks,
+        Duration waitUpTo,
+        boolean skipIfBusy,
+        int permits,
+        boolean fenced,
+        String onCancel,
+        String client) {
+    boolean hasSharedLock() {
+        return locks.stream().anyMatch(NamedLock::shared);
+    }
+
+    static void requireOneNameForPermits(int permits, int names) {
+        if (permits > 1 && names > 1) {
+            throw new IllegalArgumentException("permits = " + permits + " needs one name, but name has " + names
+                    + " values; take the other locks in a nested method");
+        }
+    }
+}

@@ -1,0 +1,36 @@
+package dev.holdfast.spring.internal.scope;
+
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.spring.internal.method.LockedMethod;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adds checks to one blocking call. The methods are listed in the order in which they are first called, and their defaults
+ * add nothing.
+ */
+public interface CallGuard {
+    CallGuard NONE = new CallGuard() {};
+
+    /**
+     * Returns the owner for one of the call's locks, before any of them is acquired.
+     *
+     * @param holder the scope that the call would reenter
+     */
+    default Object owner(LockedMethod method, LockRequest request, @Nullable LockScope holder) {
+        return holder == null ? new CallOwner(method, request) : holder.owner(request.name());
+    }
+
+    /** Announces a transaction that keeps the call's locks. The guard can add a check to its commit. */
+    default void transactionJoined(OpenTransaction transaction) {}
+
+    /** Runs under the locks, before the method. Returns false if the method is to be skipped. */
+    default boolean admit(LockScope scope, Duration remainingWait) {
+        return true;
+    }
+
+    default void methodReturned() {}
+
+    /** Runs after the method and its transactions have ended, and their locks have been released. */
+    default void scopeEnded(LockScope scope) {}
+}

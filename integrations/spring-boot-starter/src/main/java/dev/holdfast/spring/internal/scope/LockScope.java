@@ -1,0 +1,191 @@
+package dev.holdfast.spring.internal.scope;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseGroup;
+import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LeaseState;
+import dev.holdfast.lock.LockClient;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The locks of one annotated call. They are released when the method, its transactions and its returned future have all
+ * ended.
+ */
+public final class LockScope {
+    private final LockClient client;
+    private final Map<String, Lease> leases;
+    private final Runnable release;
+    private final Map<String, Object> owners;
+    private final CallGuard guard;
+    private final ThreadScopes thread = ThreadScopes.current();
+
+    /** Counts the method and its open transactions. While there are any, the thread can reenter the locks. */
+    private final AtomicInteger usersOnThread = new AtomicInteger(1);
+    /** Counts the thread and the future. */
+    private final AtomicInteger users = new AtomicInteger(1);
+
+    private volatile @Nullable CountDownLatch future;
+    private volatile boolean hadWritingTransaction;
+    private volatile boolean committed;
+
+    private LockScope(
+            LockClient client,
+            Map<String, Lease> leases,
+            Runnable release,
+            Map<String, Object> owners,
+            CallGuard guard) {
+        this.client = client;
+        this.leases = leases;
+        this.release = release;
+        this.owners = owners;
+        this.guard = guard;
+    }
+
+    /** Creates the scope of a method that is about to run on the current thread. */
+    public static LockScope enter(LockClient client, LeaseGroup group, Map<String, Object> owners, CallGuard guard) {
+        Map<String, Lease> leases = new LinkedHashMap<>();
+        group.leases().forEach(lease -> leases.put(lease.name(), lease));
+        return new LockScope(client, leases, group::close, owners, guard).enter();
+    }
+
+    /** Creates the scope of a method with a permit, which takes the place of the lock's owner. */
+    public static LockScope enter(LockClient client, String name, SharedPermit permit) {
+        return new LockScope(
+                        client, Map.of(name, permit.lease()), permit::release, Map.of(name, permit), CallGuard.NONE)
+                .enter();
+    }
+
+    private LockScope enter() {
+        thread.enter(this);
+        for (Object owner : owners.values()) {
+            if (owner instanceof CallOwner call) {
+                call.entered(thread);
+            }
+        }
+        return this;
+    }
+
+    public LockClient client() {
+        return client;
+    }
+
+    public Set<String> names() {
+        return owners.keySet();
+    }
+
+    public Object owner(String name) {
+        return Objects.requireNonNull(owners.get(name));
+    }
+
+    CallGuard guard() {
+        return guard;
+    }
+
+    public Lease lease(String name) {
+        return Objects.requireNonNull(leases.get(name));
+    }
+
+    List<Lease> leases() {
+        return List.copyOf(leases.values());
+    }
+
+    public void ensureHeld() {
+        leases.values().forEach(Lease::ensureHeld);
+    }
+
+    /** Checks the leases after the work has ended normally. Without a transaction, nothing can undo that work. */
+    public void ensureHeldAfterWork() {
+        if (!hadWritingTransaction) {
+            committed = true;
+        }
+        ensureHeld();
+    }
+
+    /** Throws for a lost lease, but not for a released one. Only the release finds a loss since the last renewal. */
+    public void ensureNotLost() {
+        for (Lease lease : leases.values()) {
+            if (lease.state() == LeaseState.LOST) {
+                lease.ensureHeld();
+            }
+        }
+    }
+
+    boolean isReleased() {
+        return users.get() == 0;
+    }
+
+    boolean isCommitted() {
+        return committed;
+    }
+
+    /** Returns the loss, marked as committed if any work in this scope was. */
+    public LeaseLostException withOutcome(LeaseLostException loss) {
+        return committed ? loss.asCommitted() : loss;
+    }
+
+    public void methodEnded() {
+        thread.exitMethod();
+        releaseOnThread();
+    }
+
+    void transactionJoined(boolean readOnly) {
+        usersOnThread.incrementAndGet();
+        if (!readOnly) {
+            hadWritingTransaction = true;
+        }
+    }
+
+    void transactionCommitted() {
+        committed = true;
+    }
+
+    void transactionEnded() {
+        releaseOnThread();
+    }
+
+    public void futureStarted() {
+        users.incrementAndGet();
+        future = new CountDownLatch(1);
+    }
+
+    public void futureEnded() {
+        Objects.requireNonNull(future).countDown();
+        release();
+    }
+
+    boolean hasPendingFuture() {
+        CountDownLatch pending = future;
+        return pending != null && pending.getCount() > 0;
+    }
+
+    /** Waits for the future that the method returned, if there is one. Returns false after the timeout. */
+    public boolean awaitFuture(long timeoutNanos) throws InterruptedException {
+        CountDownLatch pending = future;
+        return pending == null || pending.await(timeoutNanos, TimeUnit.NANOSECONDS);
+    }
+
+    private void releaseOnThread() {
+        if (usersOnThread.decrementAndGet() == 0) {
+            thread.remove(this);
+            try {
+                release();
+            } finally {
+                guard.scopeEnded(this);
+            }
+        }
+    }
+
+    private void release() {
+        if (users.decrementAndGet() == 0) {
+            release.run();
+        }
+    }
+}
