@@ -174,6 +174,18 @@ abstract class FencedContract {
         assertThat(sold(1)).isEqualTo(1);
     }
 
+    /** A Hibernate callback can begin such a transaction after the fence's check. */
+    @Test
+    void transactionInsideACommitKeepsOtherClaimsOut() {
+        first.beforeNextCommit(() -> {
+            first.transaction(Propagation.REQUIRES_NEW, () -> first.sell(2, () -> {}));
+            onAnotherThread(() -> second.calls.unlessBusy(() -> fail("The method ran")));
+        });
+        first.calls.fenced(first::sell);
+        assertThat(sold(1)).isEqualTo(1);
+        assertThat(sold(2)).isEqualTo(1);
+    }
+
     @Test
     void callerCannotCommitAfterAFailedClaim() {
         first.transaction(() -> {

@@ -39,7 +39,7 @@ final class FencedInstance implements AutoCloseable {
     @EnableTransactionManagement
     static class Transactions {}
 
-    static class Calls {
+    public static class Calls {
         @Transactional
         @DistributedLock(name = "item", fenced = true, waitUpTo = "1m")
         public void fenced(Runnable work) {
@@ -76,12 +76,14 @@ final class FencedInstance implements AutoCloseable {
         }
     }
 
-    FencedInstance(String url, boolean jpa, Consumer<HikariDataSource> poolSettings) {
+    FencedInstance(String url, boolean jpa, Consumer<HikariDataSource> poolSettings, String... properties) {
         this.jpa = jpa;
         pool.setJdbcUrl(url);
         pool.setMinimumIdle(0);
         poolSettings.accept(pool);
-        TestPropertyValues.of("holdfast.fence.initialize-schema=always").applyTo(context);
+        TestPropertyValues.of("holdfast.fence.initialize-schema=always")
+                .and(properties)
+                .applyTo(context);
         context.registerBean(LockClient.class, () -> locks);
         if (jpa) {
             context.registerBean(LocalContainerEntityManagerFactoryBean.class, this::persistenceUnit);

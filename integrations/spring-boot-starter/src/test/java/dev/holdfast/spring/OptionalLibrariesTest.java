@@ -76,9 +76,9 @@ class OptionalLibrariesTest {
 
     @ParameterizedTest
     @CsvSource({
-        "Plain, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|reactor|reactive-streams|kotlin",
-        "Reactive, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|kotlin",
-        "InTransaction, spring-orm|jakarta.persistence|hibernate|reactor|reactive-streams|kotlin",
+        "Plain, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
+        "Reactive, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|kotlin",
+        "InTransaction, spring-orm|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
         "InTransaction, hibernate"
     })
     void locksWithout(String application, String jars) throws Exception {

@@ -54,9 +54,12 @@ final class FenceRow {
         }
     }
 
-    /** Locks the row if it has this claim. A locking read sees the latest row or fails, whatever the snapshot. */
+    /**
+     * Locks the row against other claims if it has this one. A locking read sees the latest row or fails, whatever the
+     * snapshot.
+     */
     boolean lock(Connection connection) throws SQLException {
-        return finds(connection, "SELECT 1" + OWN_ROW + " FOR UPDATE");
+        return finds(connection, "SELECT 1" + OWN_ROW + FenceTable.lockingClause(connection));
     }
 
     boolean exists(Connection connection) throws SQLException {

@@ -35,6 +35,19 @@ final class FenceTable {
         };
     }
 
+    /**
+     * Returns the clause that locks a row for reading. Claims write the row, so a shared lock keeps them out. An exclusive
+     * lock would also block the holder itself, if a callback begins a second transaction during a commit.
+     */
+    static String lockingClause(Connection connection) throws SQLException {
+        return switch (connection.getMetaData().getDatabaseProductName()) {
+            case "PostgreSQL" -> " FOR SHARE";
+            case "MySQL", "MariaDB" -> " LOCK IN SHARE MODE";
+            // H2 has no shared row locks.
+            default -> " FOR UPDATE";
+        };
+    }
+
     /** Checks the database and the table. An existing table needs no privilege to create one. */
     static void prepare(DataSource source, boolean create) {
         try {

@@ -15,6 +15,7 @@ public final class OptionalLibraries {
             && isPresent("org.springframework.orm.jpa.EntityManagerHolder")
             && isPresent("jakarta.persistence.EntityManager");
     public static final boolean HIBERNATE = JPA && isPresent("org.hibernate.Session");
+    public static final boolean MYBATIS = TRANSACTIONS && isPresent("org.mybatis.spring.SqlSessionHolder");
     public static final boolean COROUTINES =
             isPresent("kotlinx.coroutines.reactor.MonoKt") && KotlinDetector.isKotlinReflectPresent();
 

@@ -1,7 +1,9 @@
 package dev.holdfast.spring.shop;
 
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.springframework.boot.Banner;
+import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.boot.test.context.FilteredClassLoader;
@@ -33,6 +35,11 @@ public class Shop {
                 .bannerMode(Banner.Mode.OFF)
                 .registerShutdownHook(false)
                 .properties("server.address=127.0.0.1", "server.port=0");
+    }
+
+    /** Returns a builder like {@link #with}, without Tomcat and with a lock server of its own in memory. */
+    public static SpringApplicationBuilder withoutServers(Class<?>... beans) {
+        return with(beans).web(WebApplicationType.NONE).properties("holdfast.uri=memory://" + UUID.randomUUID());
     }
 
     /** Returns a resource loader that hides packages from the application's conditions. */

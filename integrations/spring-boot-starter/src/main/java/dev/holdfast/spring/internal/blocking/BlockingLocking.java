@@ -9,7 +9,7 @@ import dev.holdfast.spring.internal.scope.LockScope;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
 import dev.holdfast.spring.internal.scope.ThreadScopes;
 import dev.holdfast.spring.internal.transaction.CallerTransactions;
-import dev.holdfast.spring.internal.transaction.PersistenceContexts;
+import dev.holdfast.spring.internal.transaction.StaleCaches;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -23,12 +23,6 @@ import org.springframework.beans.factory.BeanFactory;
 
 /** Runs a blocking method under its locks, and keeps them until a returned future has completed. */
 public final class BlockingLocking {
-    private static final String LOADED_ENTITIES =
-            "the persistence context has entities that were loaded before the lock was acquired. JPA does not"
-                    + " reload them, so changing one can overwrite the previous holder's update. Set"
-                    + " spring.jpa.open-in-view=false, load entities only under the lock, or call"
-                    + " EntityManager.refresh on them";
-
     private final @Nullable CallerTransactions transactions;
     private final Function<LockedMethod, CallGuard> guards;
 
@@ -58,8 +52,8 @@ public final class BlockingLocking {
             try {
                 if (transactions != null) {
                     List<Object> suspended = transactions.join(scope, call.getMethod(), method.targetClass());
-                    if (OptionalLibraries.HIBERNATE && !reenters && PersistenceContexts.haveEntities(suspended)) {
-                        method.log().warnOnce(LOADED_ENTITIES);
+                    if (!reenters) {
+                        StaleCaches.warn(method.log(), suspended);
                     }
                 }
                 if (!guard.admit(scope, method.remainingWait(startedAtNanos))) {

@@ -70,13 +70,17 @@ final class FencedDatabase {
 
     private boolean isEmbedded() {
         try (Connection connection = source.getConnection()) {
-            return String.valueOf(connection.getMetaData().getURL()).startsWith("jdbc:h2:mem:");
+            return isInMemory(connection);
         } catch (SQLException e) {
             throw new CannotGetJdbcConnectionException(
                     "Cannot check the table holdfast_fence; to start without the database, set"
                             + " holdfast.fence.initialize-schema=never",
                     e);
         }
+    }
+
+    static boolean isInMemory(Connection connection) throws SQLException {
+        return String.valueOf(connection.getMetaData().getURL()).startsWith("jdbc:h2:mem:");
     }
 
     boolean isSameAs(FencedDatabase other) {
@@ -122,12 +126,28 @@ final class FencedDatabase {
         return new DelegatingDataSource(source) {
             @Override
             public Connection getConnection() throws SQLException {
+                if (TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
+                    return writableConnection();
+                }
                 Connection held = idleConnection();
                 return held == null
                         ? super.getConnection()
                         : new SingleConnectionDataSource(held, true).getConnection();
             }
         };
+    }
+
+    /** Hides the caller's read-only flag, by which a routing data source would select a replica. */
+    private Connection writableConnection() throws SQLException {
+        TransactionSynchronizationManager.setCurrentTransactionReadOnly(false);
+        try {
+            Connection connection = source.getConnection();
+            // A lazy proxy selects its server only now. If that fails, it holds nothing that needs closing.
+            var unused = connection.getMetaData();
+            return connection;
+        } finally {
+            TransactionSynchronizationManager.setCurrentTransactionReadOnly(true);
+        }
     }
 
     private @Nullable Connection idleConnection() {

@@ -43,6 +43,8 @@ final class FencedOwner extends CallOwner {
     /** Lets the calls that share this owner and a transaction verify the claim only once. */
     private @Nullable OpenTransaction lastVerified;
 
+    private @Nullable RowLock rowLock;
+
     FencedOwner(LockedMethod method, LockRequest request, FencedDatabase database) {
         super(method, request);
         this.database = database;
@@ -90,7 +92,11 @@ final class FencedOwner extends CallOwner {
     void verify(OpenTransaction transaction) {
         // A call that failed before it reached this claim has not run.
         if (state instanceof Attempt attempt && !transaction.equals(lastVerified)) {
-            fenceFor(attempt, transaction).verify(database.transactionConnection());
+            TransactionFence fence = fenceFor(attempt, transaction);
+            if (rowLock == null || !rowLock.coversInnerTransactions()) {
+                rowLock = new RowLock(transaction, database.transactionConnection());
+            }
+            fence.verify(rowLock.connection());
             lastVerified = transaction;
         }
     }

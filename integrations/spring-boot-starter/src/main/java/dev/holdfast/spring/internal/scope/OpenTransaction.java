@@ -106,6 +106,11 @@ public final class OpenTransaction implements TransactionSynchronization {
         return !committed && (resource == null ? !synchronizationSuspended : resource.equals(boundResource(manager)));
     }
 
+    /** Returns whether the transaction has not completed. It may be suspended. */
+    public boolean isOpen() {
+        return !committed && thread.contains(this);
+    }
+
     public boolean belongsTo(@Nullable TransactionManager other) {
         return other != null && other.equals(manager);
     }

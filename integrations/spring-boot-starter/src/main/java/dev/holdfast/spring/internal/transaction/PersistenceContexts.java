@@ -54,7 +54,7 @@ public final class PersistenceContexts {
     }
 
     /** Returns whether a Hibernate session of the current thread has entities, not counting the given resources. */
-    public static boolean haveEntities(List<Object> except) {
+    static boolean haveEntities(List<Object> except) {
         return TransactionSynchronizationManager.getResourceMap().values().stream()
                 .anyMatch(resource -> resource instanceof EntityManagerHolder holder
                         && !except.contains(holder)
