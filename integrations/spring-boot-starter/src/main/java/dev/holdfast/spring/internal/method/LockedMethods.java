@@ -3,15 +3,16 @@ package dev.holdfast.spring.internal.method;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.spring.DistributedLock;
 import java.lang.reflect.Method;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.MethodClassKey;
@@ -29,7 +30,7 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
     private final Environment environment;
     private final ConfigurableListableBeanFactory beans;
     private final Consumer<LockedMethod> prepare;
-    private final Set<Class<?>> validated = ConcurrentHashMap.newKeySet();
+    private final Map<Class<?>, List<LockedMethod>> validated = new ConcurrentHashMap<>();
     private final Map<MethodClassKey, LockedMethod> methods = new ConcurrentHashMap<>();
 
     /** Whether the eager beans exist, and so the database's migrations have run. */
@@ -46,29 +47,40 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
         Class<?> type = ClassUtils.getUserClass(bean);
-        if (!validated.contains(type) && AnnotationUtils.isCandidateClass(type, DistributedLock.class)) {
-            List<MergedAnnotation<DistributedLock>> onClass = LockAnnotations.search(type);
-            if (!onClass.isEmpty()) {
-                throw new LockConfigurationException(
-                        "@DistributedLock cannot be applied to the class " + type.getName(),
-                        List.of("an annotation on a class or interface locks nothing; move @"
-                                + onClass.get(0).getRoot().getType().getSimpleName() + " to the methods"));
+        if (!validated.containsKey(type)) {
+            // Not computeIfAbsent, because preparing a method can create other beans.
+            validated.put(type, validate(type));
+        }
+        for (LockedMethod locked : Objects.requireNonNull(validated.get(type))) {
+            BeanDefinition definition = beans.containsBeanDefinition(name) ? beans.getMergedBeanDefinition(name) : null;
+            if (BeanCallbacks.isCallback(locked.method(), type, definition)) {
+                locked.log().errorOnce(BeanCallbacks.PROBLEM);
             }
-            ReflectionUtils.doWithMethods(
-                    type,
-                    method -> validate(method, type),
-                    ReflectionUtils.USER_DECLARED_METHODS.and(
-                            method -> !LockAnnotations.of(method).isEmpty()));
-            validated.add(type);
         }
         return bean;
     }
 
-    private void validate(Method method, Class<?> type) {
-        LockedMethod locked = get(method, type);
-        if (started) {
-            prepare.accept(locked);
+    private List<LockedMethod> validate(Class<?> type) {
+        if (!AnnotationUtils.isCandidateClass(type, DistributedLock.class)) {
+            return List.of();
         }
+        List<MergedAnnotation<DistributedLock>> onClass = LockAnnotations.search(type);
+        if (!onClass.isEmpty()) {
+            throw new LockConfigurationException(
+                    "@DistributedLock cannot be applied to the class " + type.getName(),
+                    List.of("an annotation on a class or interface locks nothing; move @"
+                            + onClass.get(0).getRoot().getType().getSimpleName() + " to the methods"));
+        }
+        List<LockedMethod> found = new ArrayList<>();
+        ReflectionUtils.doWithMethods(
+                type,
+                method -> found.add(get(method, type)),
+                ReflectionUtils.USER_DECLARED_METHODS.and(
+                        method -> !LockAnnotations.of(method).isEmpty()));
+        if (started) {
+            found.forEach(prepare);
+        }
+        return found;
     }
 
     @Override

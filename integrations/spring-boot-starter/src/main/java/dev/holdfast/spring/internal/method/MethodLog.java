@@ -18,7 +18,13 @@ public final class MethodLog {
         this.method = LockedMethod.describe(method);
     }
 
-    void warn(String problem) {
+    void errorOnce(String problem) {
+        if (warned.add(problem)) {
+            LOG.log(System.Logger.Level.ERROR, "@DistributedLock on " + method + ": " + problem);
+        }
+    }
+
+    public void warn(String problem) {
         LOG.log(System.Logger.Level.WARNING, "@DistributedLock on " + method + ": " + problem);
     }
 
