@@ -48,6 +48,9 @@ public @interface DistributedLock {
      * <p>The fence covers the read-write JDBC and JPA transactions of the method's thread, on the database of its
      * transaction manager, which needs the table {@code holdfast_fence}. The method must be blocking, and cannot have
      * {@link #shared} or {@link #permits}.
+     *
+     * <p>With {@code holdfast.fence.loss-after-commit=log}, a call whose read-write transactions were all verified returns
+     * normally even if it has lost its lock.
      */
     boolean fenced() default false;
 

@@ -149,6 +149,13 @@ class FencedStartupTest {
     }
 
     @Test
+    void refusesAnUnknownReactionToALoss() {
+        assertRefused(
+                on(database).withBean(Plain.class).withPropertyValues("holdfast.fence.loss-after-commit=ignore"),
+                "use throw or log");
+    }
+
+    @Test
     void missingTableFailsTheCallAndFreesTheLock() {
         on(database)
                 .withBean(Plain.class)

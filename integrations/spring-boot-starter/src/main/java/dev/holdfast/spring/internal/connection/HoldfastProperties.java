@@ -5,6 +5,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Require;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -47,6 +48,18 @@ public final class HoldfastProperties {
     /** Returns when the table of fenced transactions is created. */
     public String initializeFenceSchema() {
         return text("holdfast.fence.initialize-schema").orElse("embedded");
+    }
+
+    /** Returns whether a fenced call only logs a loss that it finds after its verified commits. */
+    public boolean logsLossAfterCommit() {
+        String value = text("holdfast.fence.loss-after-commit").orElse("throw");
+        return switch (value.strip().toLowerCase(Locale.ROOT)) {
+            case "log" -> true;
+            case "throw" -> false;
+            default ->
+                throw new LockConfigurationException(
+                        "holdfast.fence.loss-after-commit = \"" + value + "\" is invalid", List.of("use throw or log"));
+        };
     }
 
     private Optional<String> text(String name) {

@@ -1,5 +1,7 @@
 package dev.holdfast.spring.internal.fence;
 
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.spring.internal.OptionalLibraries;
@@ -25,13 +27,18 @@ final class FencedCall implements CallGuard {
 
     private final LockedMethod method;
     private final FencedDatabase database;
+    private final boolean logsLossAfterCommit;
 
     /** In the order of their locks' names. */
     private final List<FencedOwner> owners = new ArrayList<>();
 
     private boolean hadFencedTransaction;
 
-    FencedCall(LockedMethod method, FencedDatabase database) {
+    /** Counts the read-write transactions that are open, have rolled back, or ran on another database. */
+    private int unverifiedTransactions;
+
+    FencedCall(LockedMethod method, FencedDatabase database, boolean logsLossAfterCommit) {
+        this.logsLossAfterCommit = logsLossAfterCommit;
         this.method = method;
         this.database = database;
     }
@@ -57,7 +64,11 @@ final class FencedCall implements CallGuard {
 
     @Override
     public void transactionJoined(OpenTransaction transaction) {
-        if (!transaction.isReadOnly() && database.runs(transaction)) {
+        if (transaction.isReadOnly()) {
+            return;
+        }
+        unverifiedTransactions++;
+        if (database.runs(transaction)) {
             hadFencedTransaction = true;
             transaction.addCommitCheck(() -> verify(transaction));
         }
@@ -97,6 +108,7 @@ final class FencedCall implements CallGuard {
             return;
         }
         owners.forEach(owner -> owner.verify(transaction));
+        unverifiedTransactions--;
     }
 
     @Override
@@ -106,9 +118,22 @@ final class FencedCall implements CallGuard {
         }
     }
 
+    @Override
+    public boolean excusesLoss() {
+        return logsLossAfterCommit && hadFencedTransaction && unverifiedTransactions == 0;
+    }
+
     /** Deletes the claims only now, because that needs a connection, and waiters for the lock may hold all of the pool's. */
     @Override
     public void scopeEnded(LockScope scope) {
         owners.forEach(owner -> owner.scopeEnded(scope));
+        for (Lease lease : scope.leases()) {
+            if (excusesLoss() && lease.state() == LeaseState.LOST) {
+                method.log()
+                        .warn(lease + " was lost, but the fence had verified all commits of the call, and"
+                                + " holdfast.fence.loss-after-commit=log is set. Work outside those transactions may have"
+                                + " overlapped with another holder");
+            }
+        }
     }
 }

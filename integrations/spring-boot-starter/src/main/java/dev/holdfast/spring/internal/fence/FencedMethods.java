@@ -19,6 +19,7 @@ import org.springframework.util.function.SingletonSupplier;
 /** Finds the database of each method with {@link DistributedLock#fenced}, and creates the guards of its calls. */
 public final class FencedMethods {
     private final HoldfastProperties properties;
+    private final boolean logsLossAfterCommit;
     private final BeanFactory beans;
     private final @Nullable CallerTransactions transactions;
 
@@ -27,6 +28,7 @@ public final class FencedMethods {
 
     public FencedMethods(Environment environment, BeanFactory beans) {
         properties = new HoldfastProperties(environment);
+        logsLossAfterCommit = properties.logsLossAfterCommit();
         this.beans = beans;
         transactions = OptionalLibraries.TRANSACTIONS ? new CallerTransactions(beans) : null;
     }
@@ -52,7 +54,7 @@ public final class FencedMethods {
                             + " transaction that has ended, as in an AFTER_COMMIT listener; give the method or the listener"
                             + " @Transactional(propagation = REQUIRES_NEW)");
         }
-        return new FencedCall(method, database);
+        return new FencedCall(method, database, logsLossAfterCommit);
     }
 
     private FencedDatabase database(LockedMethod method) {

@@ -6,8 +6,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds checks to one blocking call. The methods are listed in the order in which they are first called, and their defaults
- * add nothing.
+ * Adds checks to one blocking call. The default methods add nothing.
  */
 public interface CallGuard {
     CallGuard NONE = new CallGuard() {};
@@ -30,6 +29,11 @@ public interface CallGuard {
     }
 
     default void methodReturned() {}
+
+    /** Returns whether the call may end normally now, even if it has lost a lease. */
+    default boolean excusesLoss() {
+        return false;
+    }
 
     /** Runs after the method and its transactions have ended, and their locks have been released. */
     default void scopeEnded(LockScope scope) {}

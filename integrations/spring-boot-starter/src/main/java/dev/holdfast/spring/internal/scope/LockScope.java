@@ -93,12 +93,15 @@ public final class LockScope {
         return Objects.requireNonNull(leases.get(name));
     }
 
-    List<Lease> leases() {
+    public List<Lease> leases() {
         return List.copyOf(leases.values());
     }
 
+    /** Throws if a lease is not held, unless the guard excuses that. */
     public void ensureHeld() {
-        leases.values().forEach(Lease::ensureHeld);
+        if (!guard.excusesLoss()) {
+            leases.values().forEach(Lease::ensureHeld);
+        }
     }
 
     /** Checks the leases after the work has ended normally. Without a transaction, nothing can undo that work. */
@@ -112,7 +115,7 @@ public final class LockScope {
     /** Throws for a lost lease, but not for a released one. Only the release finds a loss since the last renewal. */
     public void ensureNotLost() {
         for (Lease lease : leases.values()) {
-            if (lease.state() == LeaseState.LOST) {
+            if (lease.state() == LeaseState.LOST && !guard.excusesLoss()) {
                 lease.ensureHeld();
             }
         }
