@@ -114,6 +114,60 @@ class CorrectDesignsTest {
     }
 
     @Test
+    void lockWithFourRoundTripsPerRequestPassesOnASlowNetworkWithTheShortLease() {
+        BackendInterceptor fourRoundTrips = new BackendInterceptor() {
+            @Override
+            AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                    throws BackendException, InterruptedException {
+                for (int i = 0; i < 3; i++) {
+                    inspect(client, attempt.name(), deadline);
+                }
+                return super.acquire(client, attempt, deadline);
+            }
+
+            @Override
+            HoldState renew(Held held, Duration lease, long deadline) throws BackendException, InterruptedException {
+                HoldState state = super.renew(held, lease, deadline);
+                for (int i = 0; i < 3; i++) {
+                    check(held, deadline);
+                }
+                return state;
+            }
+        };
+        assertPassed(run(fourRoundTrips, "(L3|P2)_.*|N5_releaseDuring.*"), 6);
+    }
+
+    @Test
+    void renewalThatWasSentBeforeTheLatencyBeganPassesL3() {
+        BackendInterceptor stalled = new BackendInterceptor() {
+            @Override
+            AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                    throws BackendException, InterruptedException {
+                AcquireResult result = super.acquire(client, attempt, deadline);
+                sleep(client.time, Duration.ofMillis(400));
+                return result;
+            }
+
+            @Override
+            HoldState renew(Held held, Duration lease, long deadline) throws BackendException, InterruptedException {
+                HoldState state = super.renew(held, lease, deadline);
+                sleep(held.client.time, Duration.ofMillis(10));
+                return state;
+            }
+        };
+        Harness harness = stalled.harness(true, true);
+        Harness lateLatency = Proxies.override(
+                Harness.class,
+                harness,
+                "route",
+                (none, unused) -> Proxies.override(Route.class, harness.route(), "delay", (time, delay) -> {
+                    BackendInterceptor.sleep(stalled.clients.get(0).time, Duration.ofMillis(5));
+                    return delay.call();
+                }));
+        assertPassed(DirectRun.of(lateLatency, Catalog.all(Profile.QUICK), "L3_renewed.*", reports), 1);
+    }
+
+    @Test
     void serverThatIsLateToExpireAnUnwatchedLockPassesL8() {
         // The waiter's lock has the default lease, and the unwatched one the short lease.
         assertPassed(

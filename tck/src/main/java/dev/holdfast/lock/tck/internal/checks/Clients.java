@@ -25,6 +25,14 @@ final class Clients {
     }
 
     /**
+     * Returns the latency for a holder that must keep renewing the short lease. A renewal must take less than half of the
+     * lease, because it counts from before its request and the next one follows it. Four round trips leave that room.
+     */
+    static Duration renewableLatency(CheckContext ctx) {
+        return Collections.min(List.of(ctx.lease().dividedBy(20), MAX_LATENCY));
+    }
+
+    /**
      * Returns whether a client may have another owner ID for each lease length. If a library fixes the lease per
      * instance, its adapter needs one instance for each length. A race between two acquisitions of one client must
      * then also run with equal leases.

@@ -131,7 +131,7 @@ public interface LeaseValidityChecks {
     default void required_L3_renewedPromiseCountsFromBeforeTheRenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
-        Duration oneWay = Clients.latency(ctx);
+        Duration oneWay = Clients.renewableLatency(ctx);
         a.addLatency(oneWay);
         long from = ctx.now();
         Duration limit = validity(held.duration())
@@ -142,11 +142,14 @@ public interface LeaseValidityChecks {
         int enough = ctx.rounds(3, 6);
         while (renewals < enough && ctx.since(from).compareTo(ctx.lease().multipliedBy(2)) < 0) {
             ctx.sleep(Duration.ofMillis(3));
+            Duration elapsed = ctx.since(from);
             Duration left = held.remaining();
             if (left.compareTo(before) > 0) {
                 renewals++;
+                // After a stall, a renewal may have been under way when the latency began.
+                boolean sentEarlier = elapsed.plus(left).compareTo(validity(held.duration())) < 0;
                 assertTrue(
-                        left.compareTo(limit) <= 0,
+                        sentEarlier || left.compareTo(limit) <= 0,
                         "a renewal with %s of one-way latency made a lease of %s valid for %s after the response; the limit is %s",
                         Describe.duration(oneWay),
                         Describe.duration(held.duration()),

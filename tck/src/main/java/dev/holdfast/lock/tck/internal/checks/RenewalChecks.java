@@ -190,7 +190,7 @@ public interface RenewalChecks {
     default void required_N5_releaseDuringARenewalIsTheEndOfIt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         // A renewal is in flight for twice the one-way latency.
-        Duration oneWay = Clients.latency(ctx).multipliedBy(2).dividedBy(3);
+        Duration oneWay = Clients.renewableLatency(ctx);
         a.addLatency(oneWay);
         for (int round = 0; round < ctx.rounds(1, 10); round++) {
             holdAndRelease(ctx, a, oneWay.multipliedBy(-2), oneWay);
