@@ -122,6 +122,9 @@ public final class NemesisRun {
         int count;
         try {
             count = nemesis.get(length.plus(slowest.multipliedBy(3)));
+            if (ctx.rounds(0, 1) == 1 && !hasFailed()) {
+                assertReopensUnderLoad();
+            }
         } finally {
             // Workers that overload the machine would also hold up the cleanup.
             stopped = true;
@@ -143,6 +146,22 @@ public final class NemesisRun {
                 log,
                 minimumGrants);
         assertClientsRecovered();
+    }
+
+    /**
+     * Reopens a client while the other clients' workers run. Their load can delay a login, so the client gets a long
+     * operation timeout, and is closed again before any worker uses it.
+     */
+    private void assertReopensUnderLoad() throws InterruptedException {
+        ReopenableClient last = clients.get(clients.size() - 1);
+        last.close();
+        TestClient client = last.testClient();
+        Duration recovery = ctx.harness().recovery();
+        ctx.timing()
+                .waitUntil("a client can be reopened under load", recovery, () -> last.tryOpen("operation-timeout=5s"));
+        LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName());
+        client.assertReleasesOrRetries(client.assertAcquiresAfterRecovery(request, "all faults have ended"));
+        client.close();
     }
 
     /** Runs after the workers have stopped, because their load can keep a login from ending within its timeout. */

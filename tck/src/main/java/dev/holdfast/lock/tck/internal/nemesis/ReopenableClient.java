@@ -36,14 +36,22 @@ final class ReopenableClient {
     /** Tries to reopen the client if it is closed, and returns whether it is open. */
     boolean reopen() {
         if (closed) {
-            try {
-                testClient.open();
-            } catch (LockException e) {
+            if (!tryOpen()) {
                 return false;
             }
             lockClient = testClient.lockClient();
             closed = false;
         }
         return true;
+    }
+
+    /** Tries to open the closed client with {@code name=value} options. The workers do not get that client. */
+    boolean tryOpen(String... options) {
+        try {
+            testClient.open(options);
+            return true;
+        } catch (LockException e) {
+            return false;
+        }
     }
 }
