@@ -29,6 +29,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * fixed NAME WAIT_MS LEASE_MS     → like acquire, with a lease that is not renewed
  * shared NAME WAIT_MS LEASE_MS    → like acquire, as a reader
  * state NAME                      → STATE REMAINING_MS NOW
+ * loss NAME                       → CAUSE, once the lease is lost
  * release NAME                    → OUTCOME BEFORE AFTER
  * watch NAME                      → "held ID NOW" every few ms while held, then "ended ID NOW"; does not block
  * sample NAME COUNT               → tries every few ms and releases at once; "hold ..." per grant, then done
@@ -138,6 +139,7 @@ public final class LockTaker {
                 Lease lease = lease(name);
                 out.println(lease.state() + " " + lease.remaining().toMillis() + " " + now);
             }
+            case "loss" -> lease(name).onLost(loss -> out.println(loss.cause()));
             case "release" -> {
                 Lease lease = lease(name);
                 long before = System.nanoTime();

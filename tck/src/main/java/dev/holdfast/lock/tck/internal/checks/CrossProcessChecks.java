@@ -80,7 +80,9 @@ public interface CrossProcessChecks {
             processes.add(Processes.start(ctx, label, history));
         }
         Processes.contend(processes, x, rounds);
-        assertEquals("the number of holds", 2 * rounds, history.holds().size());
+        long holds =
+                history.holds().stream().filter(hold -> hold.name().equals(x)).count();
+        assertEquals("the number of holds", 2L * rounds, holds);
         ctx.assertSafe("the merged history of two processes is wrong");
     }
 

@@ -1,5 +1,9 @@
 package dev.holdfast.lock.tck.internal.checks;
 
+import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
+
+import dev.holdfast.lock.LeaseLoss;
+import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
@@ -20,6 +24,9 @@ final class Processes {
     private static final Semaphore STARTING =
             new Semaphore(Math.max(2, Runtime.getRuntime().availableProcessors()), true);
 
+    private static final String HELD = LeaseState.HELD.toString();
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
     private Processes() {}
 
     static TakerProcess start(CheckContext ctx, String label, History history) throws Exception {
@@ -39,6 +46,11 @@ final class Processes {
         ctx.onCleanup(process::close);
         ctx.include(history);
         ctx.events().add(label, Event.Kind.NOTE, "is started");
+        // The first request loads classes and may connect, which can take longer than a check allows.
+        String unused = ctx.newLockName();
+        if (process.acquire(unused, LocalWaiters.WAIT, ctx.lease()).startsWith("granted")) {
+            process.release(unused);
+        }
         return process;
     }
 
@@ -62,6 +74,30 @@ final class Processes {
             throw Violation.noProgress("another process requested %s, which was free: %s", name, response);
         }
         return TakerProcess.grant(response);
+    }
+
+    /** Lets the process renew an unused lock. Its first renewal is as slow as its first request, and may come too late. */
+    static void warmUpRenewal(CheckContext ctx, TakerProcess process) throws Exception {
+        String name = ctx.newLockName();
+        assertAcquires(ctx, process, name, LocalWaiters.WAIT);
+        long renewedAfter = process.promisedUntil(name) + ctx.lease().toNanos() / 10;
+        while (process.state(name).equals(HELD) && process.promisedUntil(name) - renewedAfter < 0) {
+            ctx.sleep(POLL_INTERVAL);
+        }
+        process.release(name);
+    }
+
+    /** Asserts that the process still holds a renewed lease. An expiry is a timeout, because a stall can cause it too. */
+    static void assertHolds(TakerProcess process, String name, String situation) throws Exception {
+        if (process.state(name).equals(HELD)) {
+            return;
+        }
+        process.send("loss " + name);
+        String cause = process.answer(CheckContext.LONG_WAIT);
+        if (cause.equals(LeaseLoss.Cause.EXPIRED.toString())) {
+            throw Violation.timeout("a process did not renew %s before its lease expired (%s)", name, situation);
+        }
+        throw failure("a process lost %s with the cause %s (%s)", name, cause, situation);
     }
 
     /** Makes each process acquire and release the lock this many times. */

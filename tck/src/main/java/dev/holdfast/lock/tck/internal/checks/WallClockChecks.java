@@ -5,7 +5,6 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertEqual
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.SkipReason;
@@ -16,6 +15,7 @@ import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
+import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
@@ -97,9 +97,8 @@ public interface WallClockChecks {
         assertTrue(response.startsWith("granted"), "a process requested %s, which was free: %s", x, response);
         holder.watch(x);
         response = rival.acquire(x, ctx.lease().multipliedBy(5).dividedBy(4), lease);
-        String state = holder.state(x);
+        Processes.assertHolds(holder, x, description + " got \"" + response + "\"");
         assertTrue(response.equals("busy"), "%s is held, but %s got \"%s\"", x, description, response);
-        assertEquals("the state in its holder", LeaseState.HELD.toString(), state);
         holder.release(x);
     }
 
@@ -113,8 +112,9 @@ public interface WallClockChecks {
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
         String y = ctx.newLockName();
-        Processes.assertAcquires(ctx, process, x, Duration.ZERO);
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(y));
+        Processes.warmUpRenewal(ctx, process);
+        Processes.assertAcquires(ctx, process, x, Duration.ZERO);
         Duration limit = ctx.lease().multipliedBy(5).dividedBy(4);
         for (Duration by : List.of(Duration.ofHours(1), Duration.ofHours(-1))) {
             long from = ctx.now();
@@ -122,18 +122,24 @@ public interface WallClockChecks {
                     "acquire " + y + " " + limit.toMillis() + " " + ctx.lease().toMillis());
             ctx.sleep(Duration.ofMillis(100));
             jump(ctx, clock, by);
-            a.assertBusyFor(
-                    limit.minus(ctx.since(from)).minusMillis(50),
-                    ctx.request(x),
-                    "a process holds and renews it, and only its wall clock has jumped by " + by);
-            String response = process.answer(Duration.ofSeconds(10));
+            Task<String> rival = ctx.startTask(a + " waits for " + x, () -> {
+                a.assertBusyFor(
+                        limit.minusMillis(150),
+                        ctx.request(x),
+                        "a process holds and renews it, and only its wall clock has jumped by " + by);
+                return x;
+            });
+            String response = process.answer(limit.plusSeconds(10));
             long to = ctx.now();
+            rival.assertEndsWithin(CheckContext.LONG_WAIT);
+            // This comes first, because the rival is rightly granted a lock whose lease has expired.
+            Processes.assertHolds(process, x, "its wall clock had jumped by " + by);
+            rival.get(Duration.ZERO);
             assertEquals("the result of a wait across a wall clock jump", "busy", response);
             ctx.timing().assertNotBefore("the wait ended", from, to, limit);
             ctx.timing()
                     .assertWithin("its wait of " + Describe.duration(limit), from, to, limit.plus(CheckContext.SLACK));
             assertClockOffset(process, by);
-            assertEquals("the state of its lease", LeaseState.HELD.toString(), process.state(x));
         }
         process.send("acquire " + y + " 20000 " + ctx.lease().toMillis());
         ctx.sleep(Duration.ofMillis(100));
@@ -143,6 +149,7 @@ public interface WallClockChecks {
         String response = process.answer(Duration.ofSeconds(21));
         assertTrue(response.startsWith("granted"), "A released %s, but a waiting process got \"%s\"", y, response);
         ctx.timing().assertWithin("granting the lock after its release", freed, ctx.now(), ctx.handoffLimit());
+        Processes.assertHolds(process, x, "its wall clock had jumped three times");
         assertEquals(
                 "the release of the lock that it held throughout",
                 ReleaseOutcome.RELEASED.toString(),
