@@ -88,9 +88,11 @@ final class TckCommand implements Callable<Integer> {
     @Option(
             names = "--lease",
             paramLabel = "TIME",
-            defaultValue = "1s",
-            description = "The lease that most checks request (default 1s); the operation timeout is half of it.")
-    private String lease = "1s";
+            description = {
+                "The lease that most checks request; the operation timeout is half of it.",
+                "Default: 1s, or up to 4s if the machine is busy or the servers are slow."
+            })
+    private @Nullable String lease;
 
     @Option(
             names = "--kept",
@@ -177,8 +179,10 @@ final class TckCommand implements Callable<Integer> {
                 "-cp",
                 classPath(),
                 TCK_MAIN_CLASS,
-                "report=" + report,
-                "lease=" + millis(LEASE, lease)));
+                "report=" + report));
+        if (lease != null) {
+            command.add("lease=" + millis(LEASE, lease));
+        }
         if (kept != null) {
             command.add("kept=" + millis(KEPT, kept));
         }

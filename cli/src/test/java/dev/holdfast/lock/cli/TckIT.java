@@ -164,6 +164,14 @@ class TckIT {
     }
 
     @Test
+    void theLeaseIsChosenUnlessItIsGiven() throws Exception {
+        assertThat(tck("--uri", "memory://x", "--only", "W3").out()).containsPattern("Lease: [12]000 ms, chosen");
+        assertThat(tck("--uri", "memory://x", "--only", "W3", "--lease", "1s").out())
+                .contains("1 passed")
+                .doesNotContain("Lease: ");
+    }
+
+    @Test
     void listsTheChecks() throws Exception {
         ChildJvm.Result all = tck("--list");
         assertThat(all.exit()).isZero();

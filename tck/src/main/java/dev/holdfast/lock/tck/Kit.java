@@ -42,7 +42,7 @@ import java.util.logging.Logger;
  * <ul>
  * <li>{@code report}: the report directory
  * <li>{@code only}: a family, rule or check; repeatable
- * <li>{@code lease}: the minimum lease in milliseconds
+ * <li>{@code lease}: the minimum lease in milliseconds; without it, the TCK chooses the lease
  * <li>{@code kept}: see {@link Harness#kept()}; in milliseconds
  * <li>{@code lasting}: a URI option, see {@link Harness#lasting()}; repeatable
  * <li>{@code spec-revision}: see {@link Harness#specRevision()}
@@ -146,6 +146,7 @@ public final class Kit {
             given.forEach(command -> commands.put(hook, command));
         }
         UriHarness harness = new UriHarness(provider, uri, timing, arguments.containsKey("direct"), commands);
+        harness.setLeaseAdjustable(!arguments.containsKey("lease"));
         for (String revision : arguments.getOrDefault("spec-revision", List.of())) {
             harness.setSpecRevision(Integer.parseInt(revision));
         }

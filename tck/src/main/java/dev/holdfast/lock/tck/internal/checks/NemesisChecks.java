@@ -57,6 +57,11 @@ public interface NemesisChecks {
         return text.equals("0") ? Duration.ZERO : Duration.parse("PT" + text);
     }
 
+    /** Faults are spaced by fractions of a lease, so a lengthened lease needs more time for the same schedule. */
+    private static Duration length(CheckContext ctx, String property, int defaultSeconds) {
+        return length(System.getProperty(property, defaultSeconds * ctx.leaseFactor() + "s"));
+    }
+
     @Test
     @Soak
     @Rule({"G6", "E1", "F1", "W2", "X5", "C5"})
@@ -64,8 +69,7 @@ public interface NemesisChecks {
     @Under(Condition.COMBINED_FAULTS)
     @WithReaders
     default void required_G6_faultsAtRandomBreakNoPromise(CheckContext ctx) throws Exception {
-        Duration length =
-                length(System.getProperty(DURATION_PROPERTY, (ctx.isSafetyProfile() ? 5 : ctx.rounds(15, 30)) + "s"));
+        Duration length = length(ctx, DURATION_PROPERTY, ctx.isSafetyProfile() ? 5 : ctx.rounds(15, 30));
         ctx.assumeApplicable(!length.isZero(), "-D" + DURATION_PROPERTY + "=0 turns it off");
         // Readers prevent handoffs, so each schedule also runs without them.
         List<Boolean> withReaders = ctx.modes().stream()
@@ -95,7 +99,7 @@ public interface NemesisChecks {
     @WithReaders
     default void required_G7_loadUnderFaultsLeavesNothingBehind(CheckContext ctx) throws Exception {
         boolean isVirtual = ctx.clock().isVirtual();
-        Duration length = length(System.getProperty(LOAD_PROPERTY, (isVirtual ? 10 : ctx.rounds(0, 60)) + "s"));
+        Duration length = length(ctx, LOAD_PROPERTY, isVirtual ? 10 : ctx.rounds(0, 60));
         ctx.assumeApplicable(
                 !length.isZero(), "this check is slow; enable it with -D" + LOAD_PROPERTY + "=1m or the full profile");
         long seed = seeds(ctx).get(0);

@@ -289,7 +289,7 @@ final class InjectionRun {
                         .recovery()
                         .plus(ctx.livenessAllowance())
                         .plus(ctx.clock().stalls(from, ctx.now()))
-                : ctx.harness().operationTimeout().multipliedBy(2);
+                : ctx.operationTimeout().multipliedBy(2);
         return ctx.since(from).compareTo(limit) > 0;
     }
 }

@@ -22,6 +22,11 @@ public final class ConsoleSummary {
             out.append("%-20s %s (%s)\n".formatted(line.subject() + ":", line.statusText(), line.detail()));
         }
         conditions(out, report.byCondition());
+        if (report.headers().containsKey("leaseMs")) {
+            out.append("\nLease: ")
+                    .append(report.header("leaseMs"))
+                    .append(" ms, chosen for this machine and these servers\n");
+        }
         report.notes().forEach(note -> out.append('\n').append(note).append('\n'));
         if (!report.assumptions().isEmpty()) {
             out.append("\nAssumed, not tested:\n");

@@ -62,6 +62,11 @@ public final class Report {
         header.put("clock", virtual ? "virtual" : "real");
     }
 
+    /** Records the lease that the TCK has chosen. */
+    public void setLease(Duration lease) {
+        header.put("leaseMs", lease.toMillis());
+    }
+
     /** Describes a lock that is tested through an adapter. */
     public void setAdapter(String name) {
         header.put("profile", Suite.SAFETY);

@@ -8,9 +8,6 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
@@ -74,20 +71,12 @@ public final class AdapterRun {
             threads.invokeAll(checks.stream()
                     .<Callable<Check>>map(check -> () -> {
                         CheckContext ctx = run.newContext(check, harness);
-                        run.execute(check, ctx, () -> invoke(check.method(), ctx));
+                        run.execute(check, ctx, () -> CheckExecution.invoke(check.method(), ctx));
                         return check;
                     })
                     .toList());
         } finally {
             threads.shutdownNow();
         }
-    }
-
-    /** Calls a check, which is a default method of an interface without state. */
-    private static void invoke(Method check, CheckContext ctx) throws Throwable {
-        Class<?> family = check.getDeclaringClass();
-        Object instance = Proxy.newProxyInstance(
-                family.getClassLoader(), new Class<?>[] {family}, InvocationHandler::invokeDefault);
-        InvocationHandler.invokeDefault(instance, check, ctx);
     }
 }

@@ -9,6 +9,9 @@ import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
@@ -52,6 +55,14 @@ final class CheckExecution {
                         NemesisChecks.length(System.getProperty(property, "1m")).multipliedBy(4))
                 .reduce(Duration.ZERO, Duration::plus);
         return new TimeLimit("the check", TimeLimit.SERVERS, workloads);
+    }
+
+    /** Calls a check, which is a default method of an interface without state. */
+    static void invoke(Method check, CheckContext ctx) throws Throwable {
+        Class<?> family = check.getDeclaringClass();
+        Object instance = Proxy.newProxyInstance(
+                family.getClassLoader(), new Class<?>[] {family}, InvocationHandler::invokeDefault);
+        InvocationHandler.invokeDefault(instance, check, ctx);
     }
 
     static boolean isSkip(Throwable failure) {

@@ -12,7 +12,9 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.history.Evidence;
+import dev.holdfast.lock.tck.internal.history.Waiver;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
+import dev.holdfast.lock.tck.internal.report.MatrixCell;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
@@ -30,6 +32,9 @@ public final class FailureAnalysis {
     /** A driver's exceptions have no common type for a timeout. */
     private static final Pattern TIMEOUT = Pattern.compile(
             "(?i)time(d |d|-)?out(?!=)|deadline|had expired|no (response|answer)|\\bwithin\\b|\\bin time\\b");
+
+    /** A child process reports an exception as a line of text, which the check quotes. */
+    private static final String UNAVAILABLE_IN_CHILD = "error " + LockUnavailableException.class.getName();
 
     private FailureAnalysis() {}
 
@@ -50,7 +55,7 @@ public final class FailureAnalysis {
         boolean unavailable = failure != null
                 && evidence.isEmpty()
                 && check.category() == Category.SAFETY
-                && cause(failure, LockUnavailableException.class).isPresent();
+                && (cause(failure, LockUnavailableException.class).isPresent() || isUnavailableInChild(failure));
         String finding = timedOut
                 ? CheckResult.TIMED_OUT
                 : inconclusive || unavailable ? " could not be checked: " : " is broken: ";
@@ -81,6 +86,27 @@ public final class FailureAnalysis {
                 CheckResult.Outcome.FAILED, null, text.toString(), millis, violated, inconclusive, ending.history());
     }
 
+    /** Returns whether a check has failed in a way that load can cause, and has seen no violation, claimed or not. */
+    static boolean mayBeDueToLoad(CheckContext ctx, Ending ending) {
+        Throwable failure = ending.failure();
+        if (failure == null || failure instanceof TimeLimit.Exceeded || CheckExecution.isSkip(failure)) {
+            return false;
+        }
+        boolean late = isLivenessFailure(failure, ending.unexplainedExpiry()) && isTimeout(failure);
+        boolean inconclusive = cause(failure, Violation.class)
+                .filter(Violation::isInconclusive)
+                .isPresent();
+        return (late || inconclusive)
+                && ending.history().evidence().stream().allMatch(FailureAnalysis::isExpected)
+                && ctx.cells().stream().noneMatch(MatrixCell::isViolatedClaim);
+    }
+
+    /** Returns whether the check itself has caused the evidence, as by a revocation. The verdict omits such evidence. */
+    private static boolean isExpected(Evidence evidence) {
+        Waiver waiver = evidence.waiver();
+        return waiver != null && waiver.fault() == null;
+    }
+
     /**
      * The state of a check after its last step and its cleanup.
      *
@@ -107,11 +133,19 @@ public final class FailureAnalysis {
                 .map(stated -> !stated.isInconclusive())
                 .orElse(failure instanceof LockUnavailableException
                         || failure instanceof LockTimeoutException
+                        || isUnavailableInChild(failure)
                         || unexplainedExpiry);
+    }
+
+    private static boolean isUnavailableInChild(Throwable failure) {
+        return String.valueOf(failure.getMessage()).contains(UNAVAILABLE_IN_CHILD);
     }
 
     /** Returns whether a liveness failure is a late operation, or a lease whose renewal was late. */
     private static boolean isTimeout(Throwable failure) {
+        if (isUnavailableInChild(failure)) {
+            return TIMEOUT.matcher(failure.toString()).find();
+        }
         Optional<LockException> thrown = cause(failure, LockException.class)
                 .filter(e -> e instanceof LockUnavailableException || e instanceof LockTimeoutException);
         return thrown.map(e -> causes(e)

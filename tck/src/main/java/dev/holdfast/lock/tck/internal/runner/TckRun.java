@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.RouteBypass;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
@@ -62,6 +63,7 @@ public final class TckRun {
     private boolean partial;
     private boolean onlyReaders;
     private boolean routesBypassed;
+    private volatile LeaseChoice leaseChoice = LeaseChoice.FIXED;
     private final AtomicInteger blockedChecks = new AtomicInteger();
     private final AtomicBoolean stopped = new AtomicBoolean();
     private @Nullable LibraryLog log;
@@ -151,6 +153,17 @@ public final class TckRun {
             throw e;
         }
         probeRoutes(harness);
+        chooseLease(harness);
+    }
+
+    /** Chooses the lease if the user has set none. If the measurement fails, the checks will show the cause. */
+    private void chooseLease(Harness harness) throws Exception {
+        CheckContext ctx = newContext(null, harness);
+        if (LeaseChoice.applies(ctx)) {
+            new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS))
+                    .run(() -> leaseChoice = LeaseChoice.measure(ctx));
+            report.setLease(harness.lease().multipliedBy(leaseChoice.factor()));
+        }
     }
 
     private CheckContext.Settings describeProvider(Harness harness, TestClock clock) throws Exception {
@@ -236,6 +249,7 @@ public final class TckRun {
                 check == null || check.isExclusive(),
                 onlyReaders ? Modes.WITH_READERS : modes);
         ctx.setRoutesBypassed(routesBypassed);
+        ctx.setLeaseFactor(leaseChoice.factor());
         return ctx;
     }
 
@@ -261,6 +275,11 @@ public final class TckRun {
                 stop(MAX_BLOCKED_CHECKS
                         + " checks reached their time limits. Their failures show the blocked threads.");
             }
+        }
+        if (FailureAnalysis.mayBeDueToLoad(ctx, ending) && leaseChoice.allowsLongerLease(ctx)) {
+            repeatWithLongerLease(
+                    check, ctx, String.valueOf(Objects.requireNonNull(failure).getMessage()));
+            return;
         }
         boolean unsafe = !ending.history().violations().isEmpty();
         long millis = (System.nanoTime() - from) / 1_000_000;
@@ -315,6 +334,18 @@ public final class TckRun {
                                 ending.history())
                         : FailureAnalysis.result(check, ctx, ending.with(failure), millis),
                 failure);
+    }
+
+    private void repeatWithLongerLease(Check check, CheckContext failed, String observation) throws Exception {
+        CheckContext ctx = newContext(check, failed.harness());
+        ctx.setLeaseFactor(failed.leaseFactor() * 2);
+        report.addNote("%s was repeated with a lease of %s, because the machine or the servers are slow. With %s: %s"
+                .formatted(
+                        check.shortName(),
+                        Describe.duration(ctx.lease()),
+                        Describe.duration(failed.lease()),
+                        observation));
+        execute(check, ctx, () -> CheckExecution.invoke(check.method(), ctx));
     }
 
     /** Records the result and the bug report of a failed check, and returns that report as the error for JUnit. */

@@ -27,7 +27,7 @@ import java.util.stream.IntStream;
  * A harness for running servers that are identified by a URI. Client faults use TCP proxies if the URI gives every host
  * a port. Server faults use shell commands.
  */
-public final class UriHarness implements Harness {
+public final class UriHarness implements Harness, LeaseChoice.Adjustable {
     private static final long COMMAND_SECONDS = 60;
     private static final long POLL_NANOS = Duration.ofMillis(50).toNanos();
     /** The environment variable that passes the lock name to a command. */
@@ -59,6 +59,7 @@ public final class UriHarness implements Harness {
     private final Map<Hook, String> commands;
     private final List<CommandNode> nodes;
     private volatile int specRevision = 3;
+    private volatile boolean leaseAdjustable;
 
     /**
      * The timing properties of the servers.
@@ -147,6 +148,16 @@ public final class UriHarness implements Harness {
     @Override
     public Duration lease() {
         return timing.lease();
+    }
+
+    /** Lets the TCK lengthen the lease, because the user has set none. */
+    public void setLeaseAdjustable(boolean adjustable) {
+        leaseAdjustable = adjustable;
+    }
+
+    @Override
+    public boolean isLeaseAdjustable() {
+        return leaseAdjustable;
     }
 
     @Override
