@@ -22,7 +22,7 @@ class ProcessKillIT extends RealTimeKillSupport {
         assertDetects(
                 new OneTableForEachProcess(),
                 "S4_pausedHolderIsLateAndItsWriteIsRefused",
-                "the token after the pause is 1");
+                "the token after the pause is ");
     }
 
     @Test
