@@ -56,6 +56,12 @@ final class SeededServers implements AutoCloseable {
                                 .option("variant", variant.id()));
             }
 
+            /** The expected messages and the length of the stalls depend on this lease, so the TCK must not choose one. */
+            @Override
+            public Duration lease() {
+                return Duration.ofSeconds(1);
+            }
+
             @Override
             public String uri() {
                 return "seeded://" + LockOptions.show(server.address()) + "?variant=" + variant.id();

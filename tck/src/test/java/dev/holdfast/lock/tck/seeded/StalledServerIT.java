@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
-import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Headline;
@@ -24,9 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Verifies that a correct lock never gets a FAILED verdict on a real Redis that stalls, with all processors busy. */
 @Tag("full")
 class StalledServerIT {
-    /** Is set, because the TCK would otherwise choose a lease that outlasts the stalls. */
-    private static final Duration LEASE = Duration.ofSeconds(1);
-
+    /** Outlasts the checks' short lease of one second. */
     private static final Duration STALL = Duration.ofMillis(1200);
 
     private static final Duration PERIOD = Duration.ofMillis(2900);
@@ -37,8 +34,7 @@ class StalledServerIT {
         int processors = Runtime.getRuntime().availableProcessors();
         ScheduledExecutorService threads = Executors.newScheduledThreadPool(processors + 1);
         try (SeededServers servers = new SeededServers()) {
-            Harness harness = Proxies.override(
-                    Harness.class, servers.harness(RedisVariant.ATOMIC), "lease", (none, unused) -> LEASE);
+            Harness harness = servers.harness(RedisVariant.ATOMIC);
             for (int i = 0; i < processors; i++) {
                 threads.execute(() -> {
                     while (!Thread.currentThread().isInterrupted()) {
