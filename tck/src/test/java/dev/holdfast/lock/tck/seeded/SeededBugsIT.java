@@ -4,8 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import dev.holdfast.lock.tck.DirectRun;
+import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
+import dev.holdfast.lock.tck.internal.report.ConditionResult.Status;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
@@ -13,9 +17,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -59,6 +65,22 @@ class SeededBugsIT {
             assertThat(report.failures()).as(summary).isEmpty();
             assertThat(summary).containsPattern("Mutual exclusion: +passed").containsPattern("monotonicity: +passed");
         });
+    }
+
+    /** The race of an acquire with a revocation passes without the hook, because its rival always finds the lock free. */
+    @Test
+    void revocationIsNotTestedWithoutItsHook(@TempDir Path reports) {
+        String checks = Catalog.checks().stream()
+                .filter(check -> check.condition() == Condition.REVOCATION)
+                .map(Check::shortName)
+                .collect(Collectors.joining("|"));
+        Harness withoutHook = servers.harness(RedisVariant.ATOMIC)::route;
+
+        Report report = DirectRun.of(withoutHook, Catalog.safety(), checks, reports);
+
+        assertThat(report.failures()).isEmpty();
+        assertThat(report.count(CheckResult.Outcome.PASSED)).isPositive();
+        assertThat(report.byCondition().with(Status.NOT_TESTED)).contains(Condition.REVOCATION);
     }
 
     private List<DynamicTest> tests(boolean correct, Path reports, BiConsumer<Variant, Report> assertions) {

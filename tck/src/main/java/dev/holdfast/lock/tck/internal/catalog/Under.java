@@ -8,8 +8,8 @@ import java.lang.annotation.Target;
 
 /**
  * Names the condition that a check creates; without this annotation it is {@link Condition#NO_FAULT}. The verdict
- * counts the check's result, and any violation in it, for that condition. A check whose locks meet different conditions
- * also records each lock's condition in {@code CheckContext.conditions()}.
+ * counts a failure of the check for that condition, and a pass only if {@code CheckContext.conditions()} has a record of
+ * the injection. A check whose locks meet different conditions also records each lock's condition there.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

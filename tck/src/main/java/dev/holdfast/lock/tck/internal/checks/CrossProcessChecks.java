@@ -93,6 +93,7 @@ public interface CrossProcessChecks {
         assertOneHolderAtATime(ctx, (holder, held) -> {
             ctx.history().clientFault(CLIENT_PAUSE, "P");
             holder.stop();
+            ctx.conditions().recordInjection(Condition.CLIENT_PAUSE);
             ctx.events().add("P", Event.Kind.CUT, "is stopped");
             ctx.sleep(ctx.lease().plus(ctx.lease().dividedBy(2)));
             holder.cont();
@@ -176,6 +177,7 @@ public interface CrossProcessChecks {
         TakerProcess.Grant late = Processes.assertAcquires(ctx, process, x, Duration.ZERO);
         ctx.history().clientFault(CLIENT_PAUSE, "P");
         process.stop();
+        ctx.conditions().recordInjection(Condition.CLIENT_PAUSE);
         ctx.events().add("P", Event.Kind.CUT, "is stopped");
         long stopped = ctx.now();
         Lease next = a.assertAcquiresWithin(

@@ -37,6 +37,7 @@ public interface EnvironmentChecks {
                 "P",
                 new History(),
                 Map.of(variable, Objects.requireNonNullElse(System.getenv(variable), "") + " " + settings));
+        ctx.conditions().recordInjection(Condition.CLIENT_SETTINGS);
         ctx.log("P runs with " + settings);
         TestClient a = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         String suffix = "-Ii-\u00e9";

@@ -183,6 +183,7 @@ public interface NodeLossChecks {
         // The smallest loss that breaks the quorum; with an even number of nodes, that is half of them.
         int lostNodes = nodes.size() - nodes.size() / 2;
         Action heal = inject(ctx, Fault.SERVER_RESTART, new NodeLoss(ctx.clock(), nodes.subList(0, lostNodes)));
+        ctx.conditions().recordInjection(Condition.QUORUM_LOSS);
         for (String name : List.of(x, y)) {
             try {
                 Optional<Lease> lease = b.tryAcquire(modes.rival(ctx.request(name)));
@@ -248,6 +249,7 @@ public interface NodeLossChecks {
                 }
             }
         });
+        ctx.conditions().recordInjection(Condition.QUORUM_LOSS);
         attempts.await();
 
         heal.run();
@@ -294,6 +296,7 @@ public interface NodeLossChecks {
         atOnce.run();
         assertConclusive(
                 injection.hasStruck(), "not injected: the servers show nothing of the fault: %s", injection.name());
+        ctx.conditions().recordInjection(Condition.of(fault));
         return heal;
     }
 

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.tck.internal.checks;
 
 import dev.holdfast.lock.Scope;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.Event;
@@ -39,6 +40,9 @@ final class Processes {
         ctx.onCleanup(process::close);
         ctx.include(history);
         ctx.events().add(label, Event.Kind.NOTE, "is started");
+        if (!environment.isEmpty() && process.wallClockAhead().abs().toMinutes() > 0) {
+            ctx.conditions().recordInjection(Condition.CLIENT_CLOCK);
+        }
         return process;
     }
 

@@ -43,6 +43,7 @@ public interface ReleaseChecks {
         Lease next =
                 b.assertAcquiresWithin(ctx.handoffLimit(), ctx.requestWithDefaultLease(x), "A's lease was revoked");
         assertEquals("A's release of a lock that B now holds", ReleaseOutcome.NOT_HELD, a.release(held));
+        ctx.conditions().recordInjection(Condition.STALE_UNLOCK);
         c.assertBusy(ctx.request(x), "B holds it, and only A has released: " + Describe.lease(next));
         ctx.sleep(ctx.lease().dividedBy(2));
         c.assertBusy(ctx.request(x), "B holds it, and only A has released: " + Describe.lease(next));

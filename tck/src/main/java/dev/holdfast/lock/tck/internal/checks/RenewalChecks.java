@@ -142,6 +142,7 @@ public interface RenewalChecks {
                         "A detects the revocation",
                         ctx.lease().dividedBy(3).plus(ctx.operationTimeout()).plus(CheckContext.SLACK),
                         () -> !held.isHeld());
+        ctx.conditions().recordInjection(Condition.STALE_RENEWAL);
         ctx.sleep(ctx.lease().multipliedBy(2).dividedBy(3));
         assertNotTakenAway(ctx, next, "B lost its lease after A's renewal was rejected");
         c.assertBusy(ctx.request(x), "B holds it: " + Describe.lease(next));

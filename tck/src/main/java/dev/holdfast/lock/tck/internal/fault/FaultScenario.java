@@ -11,6 +11,7 @@ import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Injection;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.SkipReason;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
@@ -97,6 +98,8 @@ public final class FaultScenario {
             scenario.report(true);
             throw e;
         }
+        // Each body verifies its fault, and evaluates nothing before it has done so.
+        ctx.conditions().recordInjection(Condition.of(fault));
         scenario.report(false);
         if (!scenario.failures.isEmpty()) {
             String text = String.join("; ", scenario.failures);

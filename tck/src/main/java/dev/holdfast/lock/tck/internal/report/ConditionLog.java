@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Records the condition of each lock in a check that runs independent trials, one per lock. An entry overrides the
  * check's {@link Under} for that lock, so that one failed trial does not decide the verdict on the others. The log also
- * keeps the observations that the verdict needs besides the check's result. Thread-safe.
+ * keeps the observations that the verdict needs besides the check's result, such as the faults that were really injected.
+ * Thread-safe.
  */
 public final class ConditionLog {
     /** The conditions that a check can create without a record in its history. */
@@ -39,6 +40,7 @@ public final class ConditionLog {
     private final Map<String, Condition> conditions = new ConcurrentHashMap<>();
     private final Map<String, String> delayedClients = new ConcurrentHashMap<>();
     private final Set<String> passed = ConcurrentHashMap.newKeySet();
+    private final Set<Condition> injected = ConcurrentHashMap.newKeySet();
     private final List<Unclaimed> unclaimed = new CopyOnWriteArrayList<>();
     private volatile long faultFreeUntil = Long.MIN_VALUE;
     private volatile boolean outage;
@@ -48,7 +50,21 @@ public final class ConditionLog {
     /** A violation after a fault that the provider does not claim to survive. */
     record Unclaimed(Condition condition, Property property, Fault fault, String description) {}
 
-    /** Records the condition that the lock's trial creates. A later call replaces an earlier one. */
+    /** Records that the check has created the condition. Call it after the hook that injects the fault has returned. */
+    public void recordInjection(Condition condition) {
+        injected.add(condition);
+    }
+
+    /** Returns whether the check really created the condition. Otherwise its pass says nothing about that condition. */
+    boolean wasInjected(Condition condition) {
+        return switch (condition) {
+            case NO_FAULT -> true;
+            case COMBINED_FAULTS -> injected.size() > 1;
+            default -> injected.contains(condition) || conditions.containsValue(condition);
+        };
+    }
+
+    /** Records the condition that the lock's trial has created. A later call replaces an earlier one. */
     public void set(String lock, Condition condition) {
         conditions.put(lock, condition);
     }

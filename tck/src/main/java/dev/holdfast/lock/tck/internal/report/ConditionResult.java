@@ -100,10 +100,6 @@ public record ConditionResult(Condition condition, Status status, String detail,
         if (!exclusion.isEmpty() && exclusion.stream().allMatch(cell -> cell.evidence() == Evidence.NOT_TRIED)) {
             return new ConditionResult(condition, Status.NOT_TESTED, "not claimed, and not injected", false);
         }
-        if (condition == Condition.CLIENT_CLOCK && tally.withoutHook > 0) {
-            // The check that needs no hook moves only the monotonic clock.
-            return new ConditionResult(condition, Status.NOT_TESTED, tally.skips.get(0), false);
-        }
         // The result of an adapter rests on observations alone.
         if (report.isAdapter()
                 && exclusion.stream()
@@ -155,6 +151,8 @@ public record ConditionResult(Condition condition, Status status, String detail,
                 }
                 if (result == null || result.outcome() == CheckResult.Outcome.MISSING) {
                     absent++;
+                } else if (result.isPassed() && !trials.wasInjected(condition)) {
+                    skips.add("\"" + check.title() + "\" passed without injecting it");
                 } else if (result.isPassed() || (result.isFailure() && passedElsewhere(result, trials, condition))) {
                     passed++;
                 } else if (result.isFailure()) {

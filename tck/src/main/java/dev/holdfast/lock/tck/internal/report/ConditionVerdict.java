@@ -13,19 +13,9 @@ import java.util.List;
  */
 public record ConditionVerdict(List<ConditionResult> results) {
     static ConditionVerdict of(Report report) {
-        List<ConditionResult> results = new ArrayList<>(Arrays.stream(Condition.values())
+        return new ConditionVerdict(Arrays.stream(Condition.values())
                 .map(condition -> ConditionResult.of(report, condition))
                 .toList());
-        // The check of random faults also passes if the harness can inject none of them.
-        long faults = results.stream()
-                .filter(result -> !result.condition().faults().isEmpty() && result.status() == Status.PASSED)
-                .count();
-        results.replaceAll(result ->
-                result.condition() == Condition.COMBINED_FAULTS && result.status() == Status.PASSED && faults < 2
-                        ? new ConditionResult(
-                                result.condition(), Status.NOT_TESTED, "fewer than two faults were tested", false)
-                        : result);
-        return new ConditionVerdict(List.copyOf(results));
     }
 
     /** Returns the conditions that have the given status. */

@@ -118,14 +118,20 @@ class ConditionVerdictTest {
     }
 
     @Test
-    void aHarnessWithoutHooksTestsNoFault() {
-        for (Condition condition : Condition.values()) {
-            if (condition != Condition.NO_FAULT && condition != Condition.COMBINED_FAULTS) {
-                skip(condition);
-            }
-        }
+    void checksThatInjectNothingTestNoFault() {
+        Catalog.checks().forEach(check -> report.add(check, new ConditionLog()));
         assertThat(report.byCondition().with(Status.PASSED)).containsExactly(Condition.NO_FAULT);
         assertThat(report.byCondition().sentence()).isEqualTo("Safe if nothing fails.");
+    }
+
+    @Test
+    void combinedFaultsPassOnlyAfterTwoKindsOfFault() {
+        ConditionLog log = new ConditionLog();
+        report.add(Reports.check("G6_faultsAtRandomBreakNoPromise"), log);
+        log.recordInjection(Condition.CONNECTION_RESET);
+        assertThat(status(Condition.COMBINED_FAULTS)).isEqualTo(Status.NOT_TESTED);
+        log.recordInjection(Condition.REVOCATION);
+        assertThat(status(Condition.COMBINED_FAULTS)).isEqualTo(Status.PASSED);
     }
 
     @Test
@@ -137,14 +143,6 @@ class ConditionVerdictTest {
         report.add(SWEEP, trials);
         report.add(SWEEP, new CheckResult(Outcome.FAILED, null, "a third trial could not start", 1));
         assertThat(report.byCondition().sentence()).startsWith("No verdict");
-    }
-
-    @Test
-    void clientClockDoesNotPassUnlessAWallClockWasShifted() {
-        for (String name : List.of("E5_wallClocksThatDifferDoNotMatter", "L2_jumpsOfTheWallClockChangeNothing")) {
-            report.add(Reports.check(name), new CheckResult(Outcome.SKIPPED, SkipReason.NOT_INJECTABLE, "no cc", 0));
-        }
-        assertThat(status(Condition.CLIENT_CLOCK)).isEqualTo(Status.NOT_TESTED);
     }
 
     @Test

@@ -8,6 +8,7 @@ import dev.holdfast.lock.tck.MemoryHarness;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.history.LeaseRecord;
 import dev.holdfast.lock.tck.internal.history.LockId;
@@ -44,7 +45,12 @@ final class Reports {
 
     static Report passing(String testClass, String configuration) throws Exception {
         Report report = empty(testClass, configuration);
-        Catalog.checks().forEach(check -> report.add(check, new CheckResult(CheckResult.Outcome.PASSED, null, "", 1)));
+        ConditionLog everyFault = new ConditionLog();
+        List.of(Condition.values()).forEach(everyFault::recordInjection);
+        for (Check check : Catalog.checks()) {
+            report.add(check, new CheckResult(CheckResult.Outcome.PASSED, null, "", 1));
+            report.add(check, everyFault);
+        }
         report.cells().stream()
                 .filter(MatrixCell::claimed)
                 .forEach(cell -> report.add(new MatrixCell(
