@@ -173,7 +173,7 @@ final class SimulatedConnection {
         if (!withheld) {
             return request.get();
         }
-        if (!clock.await(response, deadline)) {
+        if (!clock.await(response, deadline) || !awaitLatency(clock, deadline)) {
             throw timeout();
         }
         return response.join();

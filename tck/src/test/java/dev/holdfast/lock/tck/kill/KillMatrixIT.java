@@ -50,7 +50,7 @@ class KillMatrixIT {
 
     /**
      * Checks that need real threads, connections or processes. {@link RealTimeKillSupport}'s subclasses cover them, and
-     * {@code SeededBugsIT} covers late requests after an expiry, and clients with other settings.
+     * {@code SeededBugsIT} covers late requests after an expiry, faults at each request, and clients with other settings.
      */
     private static final Set<String> ONLY_ON_REAL_TIME = Set.of(
             "C5_noConnectionIsLeft",
@@ -62,6 +62,8 @@ class KillMatrixIT {
             "E1_timeZoneLocaleAndCharsetDoNotMatter",
             "E5_contendingProcessesNeverOverlap",
             "E5_wallClocksThatDifferDoNotMatter",
+            "G1_underConnectionResetAtEachRequest",
+            "G1_underReplyLostAtEachRequest",
             "G8_renewalRacesWithExpiry",
             "G8_requestArrivesAfterARivalHasComeAndGone",
             // The examples' AdaptersIT covers this one.

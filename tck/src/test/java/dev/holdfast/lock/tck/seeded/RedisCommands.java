@@ -1,15 +1,18 @@
 package dev.holdfast.lock.tck.seeded;
 
+import java.lang.reflect.Field;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.LongSupplier;
+import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.Transaction;
 import redis.clients.jedis.args.ExpiryOption;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.params.SetParams;
 
 /** The Redis commands of each operation on one lock. The default case of each method is correct. */
@@ -112,6 +115,14 @@ final class RedisCommands implements Commands {
                 boolean repeated = token == 0 && isOwner(id) && redis.pexpire(key, millis) == 1;
                 yield repeated ? eval(REGRANT + "return 0", millis, id) : token;
             }
+            case CONNECTION_OUTLIVES_A_TIMEOUT -> {
+                try {
+                    yield eval(REGRANT + IF_FREE + GRANT, millis, id);
+                } catch (JedisConnectionException e) {
+                    keepConnection();
+                    yield 0;
+                }
+            }
             case ACQUIRE_TRUNCATES_TO_SECONDS -> eval(REGRANT + IF_FREE + GRANT, lease.toSeconds() * 1000, id);
             case ACQUIRE_ROUNDS_TO_SECONDS -> eval(REGRANT + IF_FREE + GRANT, (millis + 500) / 1000 * 1000, id);
             case TIMESTAMP_BETWEEN_REQUESTS -> {
@@ -186,6 +197,17 @@ final class RedisCommands implements Commands {
             case HANDOFF_TIMESTAMP_AFTER_RESPONSE -> timestampedAfter(eval(IF_OWNER + GRANT, millis, from));
             default -> eval(REGRANT + IF_OWNER + GRANT, millis, from);
         };
+    }
+
+    /** Removes the mark with which Jedis keeps a later command from reading the response to an earlier one. */
+    private void keepConnection() {
+        try {
+            Field broken = Connection.class.getDeclaredField("broken");
+            broken.setAccessible(true);
+            broken.setBoolean(redis.getConnection(), false);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("Jedis has changed its Connection class", e);
+        }
     }
 
     private boolean releaseInTransaction() {

@@ -23,6 +23,8 @@ enum RedisVariant implements Variant {
     RETRY_GET_THEN_EXPIRE("G8_recoveryFromALostResponseRacesWithExpiry", "repeated after a lost", "two holders"),
     ABANDON_GET_THEN_DEL("G8_recoveryFromALostResponseRacesWithExpiry", "undone after a lost", "two holders"),
 
+    CONNECTION_OUTLIVES_A_TIMEOUT("G1_underReplyLostAtEachRequest", "request 1 of an acquire got a late response"),
+
     RENEW_GET_THEN_EXPIRE("G8_renewalRacesWithExpiry", "request 2 of a renewal", "two holders"),
     RENEW_GET_THEN_SET("G8_renewalRacesWithExpiry", "request 2 of a renewal", "was delivered"),
     RENEW_EXPIRE_THEN_GET("G8_renewalRacesWithExpiry", "request 1 of a renewal", "two holders"),

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.lock.spi.TimeSource;
 import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
 import java.nio.charset.Charset;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -51,7 +52,7 @@ final class SqlCommands implements Commands {
         this.variant = variant;
         this.connection = connection;
         this.time = time;
-        if (variant == SqlVariant.IN_TRANSACTIONS) {
+        if (variant == SqlVariant.IN_TRANSACTIONS || variant.name().endsWith("_IS_ONLY_LOGGED")) {
             try (Statement statement = connection.createStatement()) {
                 // Otherwise a client that falls silent before its commit would keep the row locked.
                 statement.execute("SET idle_in_transaction_session_timeout = 400");
@@ -95,6 +96,17 @@ final class SqlCommands implements Commands {
                 connection.setAutoCommit(true);
                 yield token;
             }
+            case FAILED_COMMIT_IS_ONLY_LOGGED -> updateAndLogFailedCommit(grant, available, micros);
+            case TIMEOUT_COUNTS_AS_A_GRANT -> {
+                try {
+                    yield update(grant, available, micros);
+                } catch (SQLException e) {
+                    if (e.getCause() instanceof SocketTimeoutException) {
+                        yield 1;
+                    }
+                    throw e;
+                }
+            }
             case SELECT_THEN_UPDATE -> select("token + 1", available) > 0 ? update(grant, "true", micros) : 0;
             case TOKEN_READ_BEFORE_UPDATE ->
                 query(
@@ -123,6 +135,7 @@ final class SqlCommands implements Commands {
         return switch (variant) {
             case RENEW_RETAKES_FREE_LOCK ->
                 query(updateSql("owner = id, " + NEW_LEASE, "(owner = id OR " + FREE + ")"), micros(lease), "", 0) > 0;
+            case FAILED_RENEWAL_IS_ONLY_LOGGED -> updateAndLogFailedCommit(NEW_LEASE, OWNED, micros(lease)) > 0;
             case RENEW_IGNORES_OWNER -> update(NEW_LEASE, "expires > NOW", micros(lease)) > 0;
             case RENEW_IN_INT_MICROSECONDS -> update(NEW_LEASE, OWNED, micros(lease) & 0xffffffffL) > 0;
             default -> update(NEW_LEASE, OWNED, micros(lease)) > 0;
@@ -200,6 +213,18 @@ final class SqlCommands implements Commands {
 
     private long update(String assignments, String condition, long micros) throws SQLException {
         return query(updateSql(assignments, condition), micros, "", 0);
+    }
+
+    private long updateAndLogFailedCommit(String assignments, String condition, long micros) throws SQLException {
+        connection.setAutoCommit(false);
+        long token = update(assignments, condition, micros);
+        try {
+            connection.commit();
+            connection.setAutoCommit(true);
+        } catch (SQLException e) {
+            System.getLogger(SqlCommands.class.getName()).log(System.Logger.Level.DEBUG, "The commit failed", e);
+        }
+        return token;
     }
 
     private static String updateSql(String assignments, String condition) {

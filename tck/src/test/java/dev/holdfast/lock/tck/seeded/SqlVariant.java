@@ -19,6 +19,10 @@ enum SqlVariant implements Variant {
     RELEASE_SELECT_THEN_UPDATE("G8_releaseRacesWithExpiry", "of a release"),
     RENEW_IGNORES_OWNER("G8_renewalRacesWithExpiry", "request 1 of a renewal"),
 
+    FAILED_COMMIT_IS_ONLY_LOGGED("G1_underConnectionResetAtEachRequest", "of an acquire was hit by", "two holders"),
+    FAILED_RENEWAL_IS_ONLY_LOGGED("G1_underConnectionResetAtEachRequest", "of a renewal was hit by", "two holders"),
+    TIMEOUT_COUNTS_AS_A_GRANT("G1_underReplyLostAtEachRequest", "request 2 of an acquire of a busy lock lost its"),
+
     RENEW_RETAKES_FREE_LOCK("N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"),
     RELEASE_WRITES_BACK_ITS_TOKEN("G8_requestArrivesAfterARivalHasComeAndGone"),
     HANDOFF_TAKES_FREE_LOCK("G8_requestArrivesAfterARivalHasComeAndGone"),

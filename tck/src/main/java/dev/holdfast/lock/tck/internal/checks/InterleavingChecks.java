@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Checks that each operation is safe however its requests interleave with an expiry, a revocation and another client's
- * grant. Revocations have their own checks, because they need a hook of the harness.
+ * grant, and whichever of them fails. Revocations have their own checks, because they need a hook of the harness.
  */
 public interface InterleavingChecks {
     @Test
@@ -155,5 +155,39 @@ public interface InterleavingChecks {
     @WithReaders
     default void required_G8_handoffRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.HANDOFF, Rival.REVOKES).run();
+    }
+
+    @Test
+    @Rule({"G1", "G2"})
+    @Title("The lock stays safe when a connection is reset at any request")
+    @Under(Condition.CONNECTION_RESET)
+    @ForAdapters
+    @WithReaders
+    default void required_G1_underConnectionResetAtEachRequest(CheckContext ctx) throws Exception {
+        injectAtEachRequest(ctx, RequestFault.RESET);
+    }
+
+    @Test
+    @Rule({"G1", "G2"})
+    @Title("The lock stays safe when the response to any request is lost or late")
+    @Under(Condition.LOST_RESPONSE)
+    @ForAdapters
+    @WithReaders
+    default void required_G1_underReplyLostAtEachRequest(CheckContext ctx) throws Exception {
+        injectAtEachRequest(ctx, RequestFault.LOST_RESPONSE, RequestFault.LATE_RESPONSE);
+    }
+
+    private static void injectAtEachRequest(CheckContext ctx, RequestFault... faults) throws Exception {
+        InterleavingSweep sweep = new InterleavingSweep(ctx, faults)
+                .add(SweptOperation.ACQUIRE)
+                .add(SweptOperation.CONTEND)
+                .add(SweptOperation.RELEASE);
+        if (!ctx.isAdapter(LockKind.FIXED_LEASE)) {
+            sweep.add(SweptOperation.RENEW);
+        }
+        if (!ctx.isAdapter()) {
+            sweep.add(SweptOperation.WAIT);
+        }
+        sweep.run();
     }
 }

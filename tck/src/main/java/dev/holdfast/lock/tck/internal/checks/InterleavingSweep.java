@@ -37,10 +37,16 @@ final class InterleavingSweep {
      */
     private static final int MANY_REQUESTS = 5;
 
+    /** The gate profile injects a {@link RequestFault} only at this many requests of an operation. */
+    private static final int FAULTS_IN_GATE = 2;
+
     /** Limits the trials of all checks in this JVM, so that they do not overload the servers or delay other checks. */
     private static final Semaphore RUNNING = new Semaphore(16, true);
 
     private final CheckContext ctx;
+
+    /** The faults to inject at each request; empty if the sweep delays the requests. */
+    private final List<RequestFault> faults;
 
     /** The rival and the witness of all trials, or null if each trial has its own. */
     private final @Nullable Others shared;
@@ -57,13 +63,14 @@ final class InterleavingSweep {
         }
     }
 
-    InterleavingSweep(CheckContext ctx) throws Exception {
+    InterleavingSweep(CheckContext ctx, RequestFault... faults) throws Exception {
         this.ctx = ctx;
+        this.faults = List.of(faults);
         // An adapter may have one connection, on which a call that blocks behind a transaction would stop all trials.
         shared = ctx.isAdapter() ? null : Others.open(ctx);
     }
 
-    /** Plans a trial for each request of the operation, each of the rivals and each of the check's modes. */
+    /** Plans a trial for each request of the operation, each of the rivals or faults, and each of the check's modes. */
     InterleavingSweep add(SweptOperation operation, Rival... rivals) throws Exception {
         for (Modes modes : ctx.modes()) {
             add(modes, operation, rivals);
@@ -81,11 +88,16 @@ final class InterleavingSweep {
         assertConclusive(requests > 0, "not injected: the route saw no request of %s", subject);
         int covered = Math.min(requests, maxRequests(modes, operation, rivals));
         ctx.log("the sweep covers " + covered + " of the " + requests + " requests of " + subject);
+        for (RequestFault fault : faults) {
+            for (int index = 0; index < covered; index++) {
+                plans.add(new Plan(operation, index, false, Rival.WAITS, modes, fault));
+            }
+        }
         for (Rival each : rivals) {
             for (int index = 0; index < covered; index++) {
-                plans.add(new Plan(operation, index, false, each, modes));
+                plans.add(new Plan(operation, index, false, each, modes, null));
                 if (each == Rival.WAITS && splitsRequests(operation, requests)) {
-                    plans.add(new Plan(operation, index, true, each, modes));
+                    plans.add(new Plan(operation, index, true, each, modes, null));
                 }
             }
         }
@@ -135,7 +147,7 @@ final class InterleavingSweep {
     }
 
     private int countRequests(Modes modes, SweptOperation operation) throws Exception {
-        Plan undisturbed = new Plan(operation, Integer.MAX_VALUE, false, Rival.WAITS, modes);
+        Plan undisturbed = new Plan(operation, Integer.MAX_VALUE, false, Rival.WAITS, modes, null);
         Integer requests = counts.get(undisturbed);
         if (requests == null) {
             Others others = others();
@@ -147,6 +159,9 @@ final class InterleavingSweep {
     }
 
     private int maxRequests(Modes modes, SweptOperation operation, Rival... rivals) throws Exception {
+        if (!faults.isEmpty() && ctx.isGateProfile()) {
+            return FAULTS_IN_GATE;
+        }
         if (List.of(rivals).contains(Rival.SAME_CALLER) && !ctx.isAdapter()) {
             // Each of these trials waits for a timeout, and the engine already gives each acquisition its own ID.
             return ctx.rounds(2, 32);
@@ -185,7 +200,8 @@ final class InterleavingSweep {
 
     private InterleavingTrial trial(Plan plan, Others others) throws Exception {
         // A client that is still waiting when its request is delivered goes on with the rest of the operation.
-        Duration timeout = plan.operation().followsTimeout() || plan.rival().isSameCaller()
+        boolean missesResponse = plan.fault() != null && plan.fault() != RequestFault.RESET && !ctx.isAdapter();
+        Duration timeout = plan.operation().followsTimeout() || plan.rival().isSameCaller() || missesResponse
                 ? ctx.operationTimeout()
                 : InterleavingTrial.expiryLimit(ctx).plusSeconds(5);
         TestClient client = Clients.connected(ctx, "operation-timeout=" + timeout.toMillis() + "ms");

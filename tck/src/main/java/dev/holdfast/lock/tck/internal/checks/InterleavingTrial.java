@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class InterleavingTrial {
     /** The time for the servers to execute requests whose responses the client does not wait for. */
-    private static final Duration SETTLE = Duration.ofMillis(30);
+    static final Duration SETTLE = Duration.ofMillis(30);
 
     private static final String DELIVERED = "the request was delivered";
 
@@ -63,8 +63,15 @@ final class InterleavingTrial {
      * @param index the number of requests that pass
      * @param partial whether only the last byte of the next request is held back
      * @param modes the client is the holder
+     * @param fault the fault that hits the next request instead of a delay; see {@link RequestFaultTrial}
      */
-    record Plan(SweptOperation operation, int index, boolean partial, Rival rival, Modes modes) {
+    record Plan(
+            SweptOperation operation, int index, boolean partial, Rival rival, Modes modes, @Nullable RequestFault fault) {
+        /** Returns the index of the request to hold back, or -1 if the fault must precede the operation. */
+        int heldRequest() {
+            return fault == null ? index : fault.heldRequest(index);
+        }
+
         @Override
         public String toString() {
             return (partial ? "the end of request " : "request ") + (index + 1) + " of " + operation;
@@ -88,6 +95,8 @@ final class InterleavingTrial {
     /** The steps so far, for the failure message. */
     private final StringBuilder steps = new StringBuilder();
 
+    private BooleanSupplier ended = () -> false;
+    private @Nullable Lease rivalsLease;
     private boolean revoked;
     private boolean reset;
     private volatile boolean sameCallerWasProbed;
@@ -138,9 +147,30 @@ final class InterleavingTrial {
         client.recordFault(Fault.LATE_REQUEST);
         if (plan.rival().isSameCaller()) {
             client.route().delayRequestAfter(plan.index());
+        } else if (injectedAtStart()) {
+            client.route().holdRequestsAfter(Integer.MAX_VALUE, false);
+            client.dropNextReply();
         } else {
-            client.route().holdRequestsAfter(plan.index(), plan.partial());
+            client.route().holdRequestsAfter(plan.heldRequest(), plan.partial());
         }
+    }
+
+    /** Returns whether {@link #arm()} injects the fault, because the first request must lose its response. */
+    boolean injectedAtStart() {
+        return plan.heldRequest() < 0;
+    }
+
+    boolean holdsLease() {
+        return leases.stream().anyMatch(Lease::isHeld);
+    }
+
+    void acquireAsRival() throws InterruptedException {
+        rivalsLease = rival.assertAcquires(modes.rival(ctx.requestWithDefaultLease(name)));
+    }
+
+    /** Returns the lease from {@link #acquireAsRival()}. */
+    Optional<Lease> rivalsLease() {
+        return Optional.ofNullable(rivalsLease);
     }
 
     Lease acquire() throws InterruptedException {
@@ -184,6 +214,11 @@ final class InterleavingTrial {
     }
 
     void run() throws Exception {
+        RequestFault fault = plan.fault();
+        if (fault != null) {
+            run(() -> new RequestFaultTrial(this, rival, witness).run(fault, ended));
+            return;
+        }
         run(
                 switch (plan.rival()) {
                     case REVOKES_AND_CRASHES -> this::assertRivalIsNotExtended;
@@ -247,10 +282,19 @@ final class InterleavingTrial {
             client.close();
             return;
         }
-        step(modes.describe(plan + " was held back"));
-        ctx.events().add(client.toString(), Event.Kind.NOTE, modes.describe("has " + plan + " held back"));
-        ctx.conditions().setDelayedClient(name, client.toString());
-        if (plan.rival() == Rival.WAITS || plan.rival() == Rival.OVERTAKES) {
+        RequestFault fault = plan.fault();
+        step(modes.describe(plan + " " + (fault == null ? "was held back" : fault)));
+        ctx.events()
+                .add(
+                        client.toString(),
+                        Event.Kind.NOTE,
+                        modes.describe("has " + plan + (fault == null ? " held back" : " disturbed")));
+        if (plan.heldRequest() == plan.index()) {
+            ctx.conditions().setDelayedClient(name, client.toString());
+        }
+        if (fault != null) {
+            ctx.conditions().set(name, fault.condition());
+        } else if (plan.rival() == Rival.WAITS || plan.rival() == Rival.OVERTAKES) {
             ctx.conditions().requestDelayed(name, plan.operation().followsTimeout());
         }
         try {
@@ -289,8 +333,8 @@ final class InterleavingTrial {
             // A new instance of the library may connect first, and that must not be the request that is held back.
             useUntilBlocked(ctx.newLockName(), 1);
         }
-        BooleanSupplier ended = plan.operation().start(this);
-        BooleanSupplier held = () -> client.route().requestsSeen() > plan.index();
+        ended = plan.operation().start(this);
+        BooleanSupplier held = () -> client.route().requestsSeen() > Math.max(0, plan.heldRequest());
         ctx.timing()
                 .waitUntil(
                         plan.operation() + " ends",

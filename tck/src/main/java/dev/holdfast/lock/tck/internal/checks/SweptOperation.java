@@ -51,6 +51,16 @@ enum SweptOperation {
         }
     },
 
+    /** Waits for a lock that stays busy, and gives up. The TCK waits for an adapter's lock by repeating one attempt. */
+    CONTEND("an acquire of a busy lock") {
+        @Override
+        BooleanSupplier start(InterleavingTrial trial) throws Exception {
+            trial.acquireAsRival();
+            trial.arm();
+            return trial.startCaller(trial.context().isAdapter() ? Duration.ZERO : CheckContext.SHORT_WAIT)::isDone;
+        }
+    },
+
     RETRY("an acquire that is repeated after a lost response") {
         @Override
         BooleanSupplier start(InterleavingTrial trial) {
@@ -118,7 +128,7 @@ enum SweptOperation {
 
     /** Returns whether the operation is {@link #ACQUIRE} in special circumstances. */
     boolean isAcquireVariant() {
-        return this == TAKEOVER || this == WAIT || this == WAIT_FOR_FIXED_LEASE || followsTimeout();
+        return this == TAKEOVER || this == WAIT || this == WAIT_FOR_FIXED_LEASE || this == CONTEND || followsTimeout();
     }
 
     @Override
