@@ -107,6 +107,15 @@ final class SqlCommands implements Commands {
                     throw e;
                 }
             }
+            case READ_LEAVES_ITS_TRANSACTION_OPEN -> {
+                connection.setAutoCommit(false);
+                if (select("token + 1", available) == 0) {
+                    yield 0;
+                }
+                long token = update(grant, available, micros);
+                connection.setAutoCommit(true);
+                yield token;
+            }
             case SELECT_THEN_UPDATE -> select("token + 1", available) > 0 ? update(grant, "true", micros) : 0;
             case TOKEN_READ_BEFORE_UPDATE ->
                 query(
@@ -190,6 +199,7 @@ final class SqlCommands implements Commands {
     private String now() {
         return switch (variant) {
             case TIME_IN_SESSION_ZONE -> "(extract(epoch FROM clock_timestamp()::timestamp) * 1000000)::bigint";
+            case READ_LEAVES_ITS_TRANSACTION_OPEN -> "(extract(epoch FROM CURRENT_TIMESTAMP) * 1000000)::bigint";
             case TIME_FROM_WALL_CLOCK -> Long.toString(System.currentTimeMillis() * 1000);
             case TIME_FROM_MONOTONIC_CLOCK -> Long.toString(time.nanoTime() / 1000 + Integer.MAX_VALUE * 1_000_000L);
             default -> "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint";

@@ -17,6 +17,7 @@ enum SqlVariant implements Variant {
     TAKEOVER_KEEPS_TOKEN("G8_acquireRacesWithExpiry"),
     RELEASE_DELETES_ROW("F1_tokensRiseAcrossClients"),
     RELEASE_SELECT_THEN_UPDATE("G8_releaseRacesWithExpiry", "of a release"),
+    READ_LEAVES_ITS_TRANSACTION_OPEN("G8_releaseRacesWithExpiry", "never expired"),
     RENEW_IGNORES_OWNER("G8_renewalRacesWithExpiry", "request 1 of a renewal"),
 
     FAILED_COMMIT_IS_ONLY_LOGGED("G1_underConnectionResetAtEachRequest", "of an acquire was hit by", "two holders"),

@@ -66,7 +66,12 @@ final class InterleavingTrial {
      * @param fault the fault that hits the next request instead of a delay; see {@link RequestFaultTrial}
      */
     record Plan(
-            SweptOperation operation, int index, boolean partial, Rival rival, Modes modes, @Nullable RequestFault fault) {
+            SweptOperation operation,
+            int index,
+            boolean partial,
+            Rival rival,
+            Modes modes,
+            @Nullable RequestFault fault) {
         /** Returns the index of the request to hold back, or -1 if the fault must precede the operation. */
         int heldRequest() {
             return fault == null ? index : fault.heldRequest(index);

@@ -51,7 +51,9 @@ final class RequestFaultTrial {
         LockRequest request = trial.modes().rival(ctx.requestWithDefaultLease(name));
         Task<Optional<Lease>> waiter = ctx.startTask(
                 "a caller of " + rival,
-                () -> trial.rivalsLease().isPresent() ? trial.rivalsLease() : tryAcquire(rival, request.waitUpTo(wait)));
+                () -> trial.rivalsLease().isPresent()
+                        ? trial.rivalsLease()
+                        : tryAcquire(rival, request.waitUpTo(wait)));
 
         await(ended, CheckContext.SHORT_WAIT);
         // Healing resets a connection that has lost a response, which saves the long timeout of an adapter's library.
@@ -67,8 +69,12 @@ final class RequestFaultTrial {
         }
         Optional<Lease> second = waiter.get(wait.plus(LocalWaiters.WAIT));
         if (!holds && second.isPresent()) {
-            ctx.sleep(fault == RequestFault.LATE_RESPONSE ? RequestFault.delay(ctx).minus(ctx.since(from)) : Duration.ZERO);
-            // The client's cleanup must spare the rival, and its next call must not read the response to an earlier one.
+            ctx.sleep(
+                    fault == RequestFault.LATE_RESPONSE
+                            ? RequestFault.delay(ctx).minus(ctx.since(from))
+                            : Duration.ZERO);
+            // The client's cleanup must spare the rival, and its next call must not read the response to an earlier
+            // one.
             ctx.sleep(CheckContext.SHORT_WAIT);
             for (TestClient prober : List.of(witness, client)) {
                 tryAcquire(prober, trial.modes().holder(ctx.request(name))).ifPresent(prober::release);
