@@ -32,8 +32,9 @@ public final class AdapterTck {
     private final String name;
     private final AdaptedLock lock;
     private final @Nullable ServerNode node;
+    private final @Nullable Injection failover;
 
-    private AdapterTck(String name, AdaptedLock lock, @Nullable ServerNode node) {
+    private AdapterTck(String name, AdaptedLock lock, @Nullable ServerNode node, @Nullable Injection failover) {
         if (!name.matches("[\\w.-]+") || name.equals("index")) {
             throw new IllegalArgumentException(
                     "the name \"" + name
@@ -42,6 +43,7 @@ public final class AdapterTck {
         this.name = name;
         this.lock = lock;
         this.node = node;
+        this.failover = failover;
     }
 
     /**
@@ -66,7 +68,7 @@ public final class AdapterTck {
      * @throws IllegalArgumentException if the name is invalid
      */
     public static AdapterTck of(String name, InetSocketAddress server, LockAdapter.Connector connector) {
-        return new AdapterTck(name, AdaptedLock.of(server, connector), null);
+        return new AdapterTck(name, AdaptedLock.of(server, connector), null, null);
     }
 
     /**
@@ -94,7 +96,7 @@ public final class AdapterTck {
         if (length.compareTo(MIN_LEASE) < 0) {
             throw new IllegalArgumentException("a lease or session of " + length + " is too short; use 1 s or more");
         }
-        return new AdapterTck(name, lock.keptAlive(kind, length), node);
+        return new AdapterTck(name, lock.keptAlive(kind, length), node, failover);
     }
 
     /**
@@ -102,7 +104,19 @@ public final class AdapterTck {
      * states what happened, but a violation under these faults does not fail the run.
      */
     public AdapterTck node(ServerNode server) {
-        return new AdapterTck(name, lock, Objects.requireNonNull(server, "server"));
+        return new AdapterTck(name, lock, Objects.requireNonNull(server, "server"), failover);
+    }
+
+    /**
+     * Lets the TCK test a failover. The injection stops replication, calls the argument of {@link Injection#strike},
+     * kills the primary, and returns when a replica has replaced it. The lock may refuse grants while replication is
+     * stopped. The verdict states what happened, but a violation under this fault does not fail the run.
+     *
+     * <p>The adapter may then use its address only to discover the servers, as with a Redis Sentinel. Network faults
+     * are not tested in that case, because they would miss the client.
+     */
+    public AdapterTck failover(Injection injection) {
+        return new AdapterTck(name, lock, node, Objects.requireNonNull(injection, "injection"));
     }
 
     /**
@@ -115,7 +129,11 @@ public final class AdapterTck {
     public String verify() throws InterruptedException {
         Path directory = Path.of(System.getProperty(Report.DIRECTORY_PROPERTY, "target/holdfast-tck"));
         TckRun run = AdapterRun.run(
-                name, () -> AdapterHarness.open(lock, node), Clock.real().delegate(), directory, MissingHook::reason);
+                name,
+                () -> AdapterHarness.open(lock, node, failover),
+                Clock.real().delegate(),
+                directory,
+                MissingHook::reason);
         Report report = run.report();
         String verdict = ConsoleSummary.of(report) + "\nReport: "
                 + run.directory().resolve(name + ".html").toAbsolutePath();

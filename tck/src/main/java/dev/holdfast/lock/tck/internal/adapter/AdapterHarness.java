@@ -49,6 +49,7 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
 
     private final AdaptedLock lock;
     private final List<ServerNode> nodes;
+    private final @Nullable Injection failover;
     private final Supplier<InetSocketAddress> server;
     private final ServerMonitor monitor;
 
@@ -58,8 +59,9 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     private Class<?> adapterClass = LockAdapter.class;
     private @Nullable LockGuarantees guarantees;
 
-    private AdapterHarness(AdaptedLock lock, @Nullable ServerNode node) {
+    private AdapterHarness(AdaptedLock lock, @Nullable ServerNode node, @Nullable Injection failover) {
         this.lock = lock;
+        this.failover = failover;
         nodes = node == null ? List.of() : List.of(node);
         // A container may have another address after a restart.
         server = node instanceof Node container && container.address().equals(lock.server())
@@ -74,8 +76,9 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
      *
      * @throws IllegalStateException if the adapter cannot be tested
      */
-    public static AdapterHarness open(AdaptedLock lock, @Nullable ServerNode node) throws InterruptedException {
-        AdapterHarness harness = new AdapterHarness(lock, node);
+    public static AdapterHarness open(AdaptedLock lock, @Nullable ServerNode node, @Nullable Injection failover)
+            throws InterruptedException {
+        AdapterHarness harness = new AdapterHarness(lock, node, failover);
         try {
             harness.probe();
             harness.monitor.awaitResponse();
@@ -99,7 +102,7 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
             route.holdRequestsAfter(Integer.MAX_VALUE, false);
             Lease lease = driver.tryAcquire(LockRequest.of(AdapterDriver.newLockName()))
                     .orElseThrow(() -> new IllegalStateException("tryLock returned false for a free lock"));
-            if (route.requestsSeen() == 0) {
+            if (route.requestsSeen() == 0 && failover == null) {
                 throw new IllegalStateException("the adapter does not use the address that Connector.connect receives");
             }
             guarantees = claims(lease.findToken().isPresent());
@@ -161,10 +164,12 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     /** Returns the facts that the verdict depends on and that no check verifies. */
     public List<String> assumptions() {
         List<String> assumptions = new ArrayList<>();
+        String untested = failover == null ? "fail over or evict keys" : "evict keys";
         assumptions.add(
                 nodes.isEmpty()
-                        ? "the server does not restart, fail over or evict keys, and its clock does not jump"
-                        : "the server does not fail over or evict keys");
+                        ? "the server does not restart" + (failover == null ? ", " : " or ") + untested
+                                + ", and its clock does not jump"
+                        : "the server does not " + untested);
         if (asksAdapter) {
             assumptions.add("holders stop working when isHeld returns false");
         } else if (kind.isKeptAlive()) {
@@ -238,6 +243,12 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
 
     @Override
     public List<Injection> injections(Fault fault) throws Exception {
+        if (fault == Fault.FAILOVER) {
+            if (failover == null) {
+                throw new MissingHook("A failover", "the TCK does not control the replicas; see AdapterTck.failover");
+            }
+            return List.of(failover);
+        }
         if (nodes.isEmpty()) {
             throw new MissingHook("A server fault", "the TCK does not control the server; see AdapterTck.node");
         }

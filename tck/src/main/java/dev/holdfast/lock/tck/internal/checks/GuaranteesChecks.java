@@ -71,6 +71,7 @@ public interface GuaranteesChecks {
     @Rule({"G1", "G2"})
     @Title("The claimed guarantees hold when a replica is promoted")
     @Under(Condition.FAILOVER)
+    @ForAdapters
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underFailover(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.FAILOVER, FaultScenario::injectAll);

@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +32,9 @@ final class InjectionRun {
      * lease.
      */
     private static final Duration LONG_LEASE = Duration.ofSeconds(30);
+
+    /** Lets a library repeat its wait for a replica before it refuses a grant, within {@link #LONG_LEASE}. */
+    private static final String REFUSAL_TIMEOUT = "operation-timeout=20s";
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
@@ -68,7 +72,7 @@ final class InjectionRun {
         ctx.onCleanup(this::close);
         ctx.onCleanup(this::heal);
         injection.prepare();
-        TestClient holder = ctx.newLongLivedClient();
+        TestClient holder = mayRefuse() ? ctx.newClient(REFUSAL_TIMEOUT) : ctx.newLongLivedClient();
         clients.add(holder);
         TestClient rival = ctx.newLongLivedClient();
         clients.add(rival);
@@ -79,23 +83,40 @@ final class InjectionRun {
         List<String> freeLocks = newLocks(allModes, ctx.rounds(2, 10));
         List<String> heldLocks = newLocks(allModes, ctx.rounds(3, 20));
         for (String name : freeLocks) {
-            holder.assertReleases(holder.assertAcquires(ctx.request(name)));
+            Lease lease = holder.assertAcquires(ctx.request(name));
+            lastTokens.put(name, FaultScenario.tokenOrZero(lease));
+            holder.assertReleases(lease);
         }
         Duration leaseTime = longestLease(holder);
+        // If the lock refuses all grants during the fault, only an earlier lease can show that it keeps exclusion.
+        List<Lease> earlier = new ArrayList<>();
+        for (String name : newLocks(List.of(Modes.EXCLUSIVE), mayRefuse() ? 1 : 0)) {
+            earlier.add(holder.assertAcquires(ctx.request(name).fixedLease(leaseTime)));
+        }
         assertConclusive(
                 !injection.hasStruck(),
                 "not proved: the servers show a fault that was not injected yet: %s",
                 injection.name());
         healed.set(false);
         injection.strike(() -> {
-            for (String name : heldLocks) {
-                held.add(hold(holder, modesOf(name).holder(ctx.request(name).fixedLease(leaseTime))));
+            try {
+                for (String name : heldLocks) {
+                    held.add(hold(holder, modesOf(name).holder(ctx.request(name).fixedLease(leaseTime))));
+                }
+                for (String name : freeLocks) {
+                    Lease lease = rival.assertAcquires(modesOf(name).holder(ctx.request(name)));
+                    lastTokens.put(name, FaultScenario.tokenOrZero(lease));
+                    rival.assertReleases(lease);
+                }
+            } catch (Violation refusal) {
+                if (!mayRefuse()) {
+                    throw refusal;
+                }
+                assertConclusive(!holder.isInCall(), "the library may still grant the lock: %s", refusal.getMessage());
+                ctx.log("the lock was refused before the failover: " + refusal.getMessage());
             }
-            for (String name : freeLocks) {
-                Lease lease = rival.assertAcquires(modesOf(name).holder(ctx.request(name)));
-                lastTokens.put(name, FaultScenario.tokenOrZero(lease));
-                rival.assertReleases(lease);
-            }
+            // This lease ends first and is probed last. If it is still valid then, no other was probed too late.
+            held.addAll(earlier);
             return null;
         });
         assertConclusive(!held.isEmpty(), "Injection.strike did not call its argument: %s", injection.name());
@@ -106,6 +127,11 @@ final class InjectionRun {
         heal();
         probe(rival);
         close();
+    }
+
+    /** An adapter's failover stops replication before the last grants, and its library may wait for a replica. */
+    private boolean mayRefuse() {
+        return fault == Fault.FAILOVER && ctx.isAdapter();
     }
 
     /** Returns this many names for the exclusive modes, and half as many for each of the others. */
