@@ -69,7 +69,7 @@ class RedisFailoverTrialIT {
     void aStalledReplicaIsPromotedAndNoLockIsGrantedTwice(RedisTopology topology) throws Exception {
         start(topology);
         add(CONTROL, open(CONTROL, "wait-replicas=0"), "", UnaryOperator.identity());
-        stallReplication();
+        deployment.stallReplication(primary, key("x"));
         List<CompletableFuture<Lease>> calls = acquireAll();
         for (Subject subject : subjects) {
             Wait.until(
@@ -80,9 +80,7 @@ class RedisFailoverTrialIT {
             soon(control);
         }
 
-        primary.kill();
-        deployment.partnerOf(primary).resume();
-        deployment.awaitAdvertised(deployment.awaitPromotion(deployment.partnerOf(primary)));
+        deployment.replaceStalledPrimary(primary);
 
         for (CompletableFuture<Lease> call : calls) {
             soon(call);
@@ -203,12 +201,6 @@ class RedisFailoverTrialIT {
 
     private String key(String name) {
         return ReplicatedRedisHarness.keys(deployment, "holdfast").lock(name);
-    }
-
-    /** Keeps the replica connected, but fills its socket, so that later writes never leave the primary. */
-    private void stallReplication() throws Exception {
-        deployment.partnerOf(primary).pause();
-        primary.call("EVAL", "return redis.call('SET', KEYS[1], string.rep('x', 48e6))", "1", key("x"));
     }
 
     private List<CompletableFuture<Lease>> acquireAll() {

@@ -17,17 +17,28 @@ import java.util.concurrent.ConcurrentHashMap;
 final class HoldfastAdapter implements LockAdapter {
     private final LockClient client;
     private final Server server;
+    private final boolean asksLease;
     private final Map<String, Lease> leases = new ConcurrentHashMap<>();
 
     HoldfastAdapter(InetSocketAddress address, String server) {
         this.server = Server.valueOf(server);
-        String host = LockOptions.show(address);
-        client = LockProviders.open(
-                switch (this.server) {
-                    case REDIS -> "redis://" + host;
-                    case POSTGRESQL -> "postgresql://postgres:" + Server.PASSWORD + "@" + host + "/postgres";
-                    case ZOOKEEPER -> "zookeeper://" + host + "?session-timeout=" + Subject.SESSION.toSeconds() + "s";
-                });
+        client = LockProviders.open(uri(LockOptions.show(address), this.server));
+        asksLease = true;
+    }
+
+    /** Uses Redis Sentinel. Holders rely on their leases, because the notice of a failover only races with a rival. */
+    HoldfastAdapter(String sentinelUri) {
+        server = Server.REDIS;
+        client = LockProviders.open(sentinelUri);
+        asksLease = false;
+    }
+
+    private static String uri(String host, Server server) {
+        return switch (server) {
+            case REDIS -> "redis://" + host;
+            case POSTGRESQL -> "postgresql://postgres:" + Server.PASSWORD + "@" + host + "/postgres";
+            case ZOOKEEPER -> "zookeeper://" + host + "?session-timeout=" + Subject.SESSION.toSeconds() + "s";
+        };
     }
 
     @Override
@@ -46,7 +57,7 @@ final class HoldfastAdapter implements LockAdapter {
     @Override
     public boolean isHeld(String name, String owner) {
         Lease lease = leases.get(owner);
-        return lease != null && lease.isHeld();
+        return asksLease ? lease != null && lease.isHeld() : LockAdapter.super.isHeld(name, owner);
     }
 
     @Override

@@ -27,10 +27,11 @@ final class ShedLockAdapter implements LockAdapter {
 
     /** Uses Redis. */
     ShedLockAdapter(InetSocketAddress server, String safeUpdate) {
-        LettuceConnectionFactory redis = SpringRedis.connect(server);
-        provider = new RedisLockProvider.Builder(redis)
-                .safeUpdate(Boolean.parseBoolean(safeUpdate))
-                .build();
+        this(SpringRedis.connect(server), Boolean.parseBoolean(safeUpdate));
+    }
+
+    ShedLockAdapter(LettuceConnectionFactory redis, boolean safeUpdate) {
+        provider = new RedisLockProvider.Builder(redis).safeUpdate(safeUpdate).build();
         connections = redis::destroy;
     }
 

@@ -18,20 +18,25 @@ final class SpringIntegrationAdapter implements LockAdapter {
     private final RenewableLockRegistry<DistributedLock> registry;
     private final AutoCloseable connections;
 
-    SpringIntegrationAdapter(InetSocketAddress address, String server) throws SQLException {
-        if (Server.valueOf(server) == Server.REDIS) {
-            LettuceConnectionFactory redis = SpringRedis.connect(address);
-            RedisLockRegistry locks = new RedisLockRegistry(redis, "spring");
-            registry = locks;
-            connections = () -> {
-                locks.destroy();
-                redis.destroy();
-            };
-        } else {
-            HikariDataSource pool = Server.pool(address);
-            registry = jdbc(pool);
-            connections = pool;
-        }
+    /** Uses Redis. The argument only selects this constructor. */
+    SpringIntegrationAdapter(InetSocketAddress address, String redis) {
+        this(SpringRedis.connect(address));
+    }
+
+    SpringIntegrationAdapter(LettuceConnectionFactory redis) {
+        RedisLockRegistry locks = new RedisLockRegistry(redis, "spring");
+        registry = locks;
+        connections = () -> {
+            locks.destroy();
+            redis.destroy();
+        };
+    }
+
+    /** Uses PostgreSQL. */
+    SpringIntegrationAdapter(InetSocketAddress address) throws SQLException {
+        HikariDataSource pool = Server.pool(address);
+        registry = jdbc(pool);
+        connections = pool;
     }
 
     static JdbcLockRegistry jdbc(HikariDataSource pool) {

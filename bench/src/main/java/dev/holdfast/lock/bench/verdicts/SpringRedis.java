@@ -1,8 +1,11 @@
 package dev.holdfast.lock.bench.verdicts;
 
+import dev.holdfast.lock.testing.redis.RedisSentinels;
 import io.lettuce.core.resource.ClientResources;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import org.springframework.data.redis.connection.RedisConfiguration;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
 import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
@@ -16,8 +19,18 @@ final class SpringRedis {
     private SpringRedis() {}
 
     static LettuceConnectionFactory connect(InetSocketAddress server) {
+        return connect(new RedisStandaloneConfiguration(server.getHostString(), server.getPort()));
+    }
+
+    static LettuceConnectionFactory connectToSentinel(InetSocketAddress sentinel) {
+        return connect(new RedisSentinelConfiguration()
+                .master(RedisSentinels.MASTER)
+                .sentinel(sentinel.getHostString(), sentinel.getPort()));
+    }
+
+    private static LettuceConnectionFactory connect(RedisConfiguration servers) {
         LettuceConnectionFactory connections = new LettuceConnectionFactory(
-                new RedisStandaloneConfiguration(server.getHostString(), server.getPort()),
+                servers,
                 LettuceClientConfiguration.builder()
                         .commandTimeout(Duration.ofSeconds(Server.TIMEOUT_SECONDS))
                         .clientResources(THREADS)

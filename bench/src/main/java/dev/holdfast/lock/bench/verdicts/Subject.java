@@ -3,19 +3,21 @@ package dev.holdfast.lock.bench.verdicts;
 import dev.holdfast.lock.tck.AdapterTck;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.redis.RedisSentinels;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lock under test, which is one row of the table.
+ * A lock under test, which is one row of a table.
  *
  * @param name the argument that selects the lock, and the name of its report
  * @param artifact the start of the name of the jar that gives the library's version
- * @param server the container, or null for Hazelcast, whose member runs in the TCK's JVM
+ * @param server the container, or null for Redis Sentinel, and for Hazelcast, whose member runs in the TCK's JVM
  * @param adapter the name of the adapter's class
  */
 record Subject(
@@ -28,7 +30,7 @@ record Subject(
     /** Outlasts a restart of ZooKeeper. */
     static final Duration SESSION = Duration.ofSeconds(6);
 
-    static final List<Subject> ALL = List.of(
+    static final List<Subject> ON_ONE_SERVER = List.of(
             new Subject(
                     "redisson",
                     "Redisson",
@@ -72,12 +74,27 @@ record Subject(
                     "Spring Integration",
                     "spring-integration-core",
                     Server.POSTGRESQL,
-                    SpringIntegrationAdapter.class,
-                    "POSTGRESQL"),
+                    SpringIntegrationAdapter.class),
             holdfast("holdfast-postgresql", Server.POSTGRESQL),
             of("curator", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
             holdfast("holdfast-zookeeper", Server.ZOOKEEPER),
             of("hazelcast", "Hazelcast `IMap`", "hazelcast", null, HazelcastAdapter.class));
+
+    /** The locks that run only the failover check. */
+    static final List<Subject> ON_SENTINEL = List.of(
+            onSentinel("redisson", "Redisson", "redisson"),
+            onSentinel("shedlock", "ShedLock `safeUpdate`", "shedlock-core"),
+            onSentinel("spring", "Spring Integration", "spring-integration-core"),
+            onSentinel("holdfast", "Holdfast", "holdfast-lock-api"),
+            onSentinel("holdfast-wait", "Holdfast `wait-replicas=auto`", "holdfast-lock-api"));
+
+    static final List<Subject> ALL =
+            Stream.concat(ON_ONE_SERVER.stream(), ON_SENTINEL.stream()).toList();
+
+    private static Subject onSentinel(String library, String title, String artifact) {
+        return new Subject(
+                library + "-failover", title, artifact, null, SentinelAdapter.class.getName(), List.of(library));
+    }
 
     private static Subject of(
             String name,
@@ -124,14 +141,8 @@ record Subject(
     public static void main(String[] args) {
         Subject subject = named(args[0]);
         int exitCode = 0;
-        try (Node node = subject.server == null ? null : subject.server.start()) {
-            AdapterTck tck = AdapterTck.of(
-                    subject.name,
-                    node == null ? HazelcastAdapter.address(HazelcastAdapter.startMember()) : node.address(),
-                    Class.forName(subject.adapter).asSubclass(LockAdapter.class),
-                    subject.arguments.toArray(String[]::new));
-            tck = node == null ? tck : tck.node(node);
-            System.out.println((subject.server == Server.ZOOKEEPER ? tck.session(SESSION) : tck).verify());
+        try {
+            System.out.println(ON_SENTINEL.contains(subject) ? subject.verifyFailover() : subject.verify());
         } catch (AssertionError verdict) {
             System.out.println(verdict.getMessage());
             exitCode = 1;
@@ -140,5 +151,27 @@ record Subject(
             exitCode = 2;
         }
         System.exit(exitCode); // The libraries leave threads behind.
+    }
+
+    private String verify() throws Exception {
+        try (Node node = server == null ? null : server.start()) {
+            AdapterTck tck = AdapterTck.of(
+                    name,
+                    node == null ? HazelcastAdapter.address(HazelcastAdapter.startMember()) : node.address(),
+                    Class.forName(adapter).asSubclass(LockAdapter.class),
+                    arguments.toArray(String[]::new));
+            tck = node == null ? tck : tck.node(node);
+            return (server == Server.ZOOKEEPER ? tck.session(SESSION) : tck).verify();
+        }
+    }
+
+    private String verifyFailover() throws Exception {
+        System.setProperty("holdfast.tck.only", "G1_underFailover");
+        try (RedisSentinels redis = RedisSentinels.start()) {
+            LockAdapter.Connector connector = sentinel -> SentinelAdapter.connect(arguments.get(0), sentinel);
+            return AdapterTck.of(name, redis.seeds().get(0).address(), connector)
+                    .failover(new StalledReplica(redis))
+                    .verify();
+        }
     }
 }

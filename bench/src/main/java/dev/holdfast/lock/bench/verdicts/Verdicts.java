@@ -10,8 +10,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 
-/** The main class of {@code bench/verdicts}. Tests each lock in a JVM of its own, and then writes the table. */
+/** The main class of {@code bench/verdicts}. Tests each lock in a JVM of its own, and then writes the tables. */
 public final class Verdicts {
     private static final Path TARGET = Path.of("bench/target");
     private static final Path REPORTS = TARGET.resolve("verdicts");
@@ -40,20 +42,33 @@ public final class Verdicts {
             return;
         }
         boolean reported = runAll(subjects, parallel);
+        publish(Subject.ON_ONE_SERVER, VerdictTable::toString, VerdictTable::insertInto);
+        publish(Subject.ON_SENTINEL, VerdictTable::failovers, VerdictTable::insertFailoversInto);
+        System.out.println("Reports: " + REPORTS.resolve("index.html"));
+        System.exit(reported ? 0 : 1);
+    }
+
+    /** Prints the table of the locks that have a report, and updates the page if all of them have one. */
+    private static void publish(
+            List<Subject> subjects,
+            Function<VerdictTable, String> format,
+            BiFunction<VerdictTable, String, String> insert)
+            throws IOException {
         List<VerdictTable.Row> rows = new ArrayList<>();
-        for (Subject subject : Subject.ALL) {
+        for (Subject subject : subjects) {
             Path report = report(subject, TARGET);
             if (Files.exists(report)) {
                 rows.add(VerdictTable.Row.of(subject, Files.readString(report)));
             }
         }
         VerdictTable table = new VerdictTable(rows);
-        System.out.println("\n" + table + "\nReports: " + REPORTS.resolve("index.html"));
-        if (rows.size() == Subject.ALL.size()) {
-            Files.writeString(PAGE, table.insertInto(Files.readString(PAGE)));
+        if (!rows.isEmpty()) {
+            System.out.println("\n" + format.apply(table));
+        }
+        if (rows.size() == subjects.size()) {
+            Files.writeString(PAGE, insert.apply(table, Files.readString(PAGE)));
             System.out.println("Updated " + PAGE);
         }
-        System.exit(reported ? 0 : 1);
     }
 
     /** Returns whether each run wrote a report. */
@@ -74,14 +89,16 @@ public final class Verdicts {
     }
 
     static Path report(Subject subject, Path target) {
-        return target.resolve("verdicts").resolve(subject.name() + ".json");
+        // The TCK keeps the report of selected checks apart.
+        String directory = Subject.ON_SENTINEL.contains(subject) ? "verdicts/partial" : "verdicts";
+        return target.resolve(directory).resolve(subject.name() + ".json");
     }
 
     /** Runs the TCK on one lock, and returns whether the run wrote a report. */
     static boolean run(Subject subject, Path target) throws IOException, InterruptedException {
         Path report = report(subject, target);
-        Path output = report.resolveSibling(subject.name() + ".txt");
         Path directory = Files.createDirectories(target.resolve("verdicts"));
+        Path output = directory.resolve(subject.name() + ".txt");
         Files.deleteIfExists(report);
         List<String> command = subject.jvm(target);
         command.addAll(List.of("-Dholdfast.report.dir=" + directory, Subject.class.getName(), subject.name()));

@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Runs locks as {@code bench/verdicts} does. */
 @Tag("full")
@@ -40,6 +42,19 @@ class VerdictsIT {
         assertThat(report).contains("the late request has freed the lock");
         assertThat(row.heading()).isEqualTo("Spring Integration (Jedis) 6.2.0");
         assertThat(row.cells()).containsEntry("timed-out request", "failed").containsEntry("delayed request", "passed");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"holdfast-failover, failed, two holders", "holdfast-wait-failover, passed, refused before the failover"
+    })
+    void failoverLosesALockUnlessItsGrantWaitsForTheReplica(String name, String result, String event) throws Exception {
+        Subject subject = Subject.named(name);
+        Path target = Path.of("target");
+        assertThat(Verdicts.run(subject, target)).isTrue();
+
+        String report = Files.readString(Verdicts.report(subject, target));
+        assertThat(report).contains(event);
+        assertThat(VerdictTable.Row.of(subject, report).cells()).containsEntry("failover", result);
     }
 
     @Test

@@ -140,6 +140,24 @@ public abstract sealed class RedisDeployment implements AutoCloseable permits Re
         return servers.get(Integer.parseInt(port) - host.port(0));
     }
 
+    /**
+     * Keeps the primary's replica connected, but pauses it and fills its socket, so that later writes never leave the
+     * primary.
+     *
+     * @param key a key of this primary, which is overwritten
+     */
+    public final void stallReplication(RedisProcess primary, String key) throws Exception {
+        partnerOf(primary).pause();
+        primary.call("EVAL", "return redis.call('SET', KEYS[1], string.rep('x', 48e6))", "1", key);
+    }
+
+    /** Kills a primary after {@link #stallReplication}, and waits until its replica is advertised in its place. */
+    public final void replaceStalledPrimary(RedisProcess primary) throws Exception {
+        primary.kill();
+        partnerOf(primary).resume();
+        awaitAdvertised(awaitPromotion(partnerOf(primary)));
+    }
+
     /** Kills a primary, and returns its successor as soon as that has been promoted. */
     public final RedisProcess killPrimary(RedisProcess primary) throws Exception {
         primary.kill();
