@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
@@ -74,7 +75,13 @@ class SeededBugsIT {
                 .filter(check -> check.condition() == Condition.REVOCATION)
                 .map(Check::shortName)
                 .collect(Collectors.joining("|"));
-        Harness withoutHook = servers.harness(RedisVariant.ATOMIC)::route;
+        Harness complete = servers.harness(RedisVariant.ATOMIC);
+        Harness withoutHook = new Harness() {
+            @Override
+            public Route route() throws Exception {
+                return complete.route();
+            }
+        };
 
         Report report = DirectRun.of(withoutHook, Catalog.safety(), checks, reports);
 
