@@ -5,6 +5,7 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.Scope;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.Event;
@@ -50,6 +51,9 @@ final class Processes {
         String unused = ctx.newLockName();
         if (process.acquire(unused, LocalWaiters.WAIT, ctx.lease()).startsWith("granted")) {
             process.release(unused);
+        }
+        if (!environment.isEmpty() && process.wallClockAhead().abs().toMinutes() > 0) {
+            ctx.conditions().recordInjection(Condition.CLIENT_CLOCK);
         }
         return process;
     }
