@@ -50,7 +50,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Tests fenced methods beside Envers, read replicas and tenant schemas, in applications with Hibernate on PostgreSQL. */
-class FencedShopIT {
+class FencedHibernateIT {
     private static Postgres server;
 
     @BeforeAll
