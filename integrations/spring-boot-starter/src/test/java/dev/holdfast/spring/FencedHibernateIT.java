@@ -190,8 +190,6 @@ class FencedHibernateIT {
             jdbc.update("INSERT INTO item (id, stock) VALUES (1, 100)");
             TransactionTemplate reading = new TransactionTemplate(shop.getBean(PlatformTransactionManager.class));
             reading.setReadOnly(true);
-            for (Propagation caller : List.of(Propagation.REQUIRED, Propagation.SUPPORTS)) {
-                reading.setPropagationBehavior(caller.value());
                 reading.executeWithoutResult(status -> {
                     assertThat(jdbc.queryForObject("SHOW default_transaction_read_only", String.class))
                             .isEqualTo("on");
@@ -201,9 +199,8 @@ class FencedHibernateIT {
                             .isTrue();
                 });
                 assertThat(jdbc.queryForList("SELECT * FROM holdfast_fence")).isEmpty();
-            }
             assertThat(jdbc.queryForObject("SELECT stock FROM item", Integer.class))
-                    .isEqualTo(98);
+                    .isEqualTo(99);
         }
     }
 

@@ -99,6 +99,20 @@ class FencedTest extends FencedContract {
     }
 
     @Test
+    void readOnlyCallerWithoutATransactionLendsItsConnection() {
+        try (FencedInstance small = new FencedInstance(url, false, pool -> pool.setMaximumPoolSize(1))) {
+            TransactionTemplate supporting = small.template();
+            supporting.setPropagationBehavior(Propagation.SUPPORTS.value());
+            supporting.setReadOnly(true);
+            supporting.executeWithoutResult(status -> {
+                small.stock(1);
+                small.calls.around(List.of("item"), small::sell);
+            });
+        }
+        assertThat(sold(1)).isEqualTo(1);
+    }
+
+    @Test
     void warnsOnceAboutAMethodWithoutATransaction() {
         try (FencedInstance fresh = new FencedInstance(url, false, pool -> {});
                 LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {

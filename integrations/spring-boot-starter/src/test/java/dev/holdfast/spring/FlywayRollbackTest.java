@@ -48,8 +48,13 @@ class FlywayRollbackTest {
     }
 
     @Test
-    void failsAfterTheRepeatableScript() {
+    void startsAfterTheRepeatableScriptOnlyIfItIgnoresThatScript() {
         upgrade("classpath:" + SCRIPTS);
         assertThatThrownBy(this::previousRelease).hasMessageContaining("not resolved locally");
+        try (var previous = Shop.withoutServers()
+                .properties(database, "spring.flyway.ignore-migration-patterns=*:future,repeatable:missing")
+                .run()) {
+            assertThat(previous.getBean(Items.class).count()).isZero();
+        }
     }
 }

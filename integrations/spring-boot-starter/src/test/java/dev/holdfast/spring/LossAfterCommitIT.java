@@ -2,6 +2,7 @@ package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
@@ -47,7 +48,7 @@ class LossAfterCommitIT {
                         .run(
                                 "--holdfast.uri=redis://" + LockOptions.show(redis.published()),
                                 "--holdfast.fence.loss-after-commit=" + setting);
-                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
+                LoggedWarnings warnings = new LoggedWarnings(LockClient.class)) {
             JdbcTemplate jdbc = shop.getBean(JdbcTemplate.class);
             jdbc.update("INSERT INTO item (id, stock) VALUES (1, 100)");
             for (int call = 0; call < 5; call++) {
@@ -60,9 +61,7 @@ class LossAfterCommitIT {
             }
             assertThat(jdbc.queryForObject("SELECT 100 - stock FROM item", Integer.class))
                     .isEqualTo(expectedSales);
-            assertThat(warnings.messages())
-                    .hasSize(setting.isEmpty() ? 0 : 5)
-                    .allSatisfy(message -> assertThat(message).contains("Sales.sell", "loss-after-commit=log"));
+            Wait.until("a loss is logged", () -> warnings.messages().stream().anyMatch(message -> message.contains("was lost")));
             MeterRegistry meters = shop.getBean(MeterRegistry.class);
             Wait.until(
                     "the losses are counted",

@@ -103,6 +103,19 @@ class UnproxiedCallbacksTest {
         }
     }
 
+    public interface Orders extends BeanNameAware {
+        void place();
+    }
+
+    public static class OwnInterface extends Recorder implements Orders {
+        @Override
+        public void setBeanName(String name) {}
+
+        @Override
+        @DistributedLock(name = "a")
+        public void place() {}
+    }
+
     public static class Closing extends Recorder implements AutoCloseable {
         @Override
         @DistributedLock(name = "a")
@@ -164,7 +177,7 @@ class UnproxiedCallbacksTest {
                     .withClassLoader(new FilteredClassLoader(Shop.BOOT3_ACTUATOR))
                     .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class))
                     .withPropertyValues("holdfast.uri=memory:")
-                    .withUserConfiguration(Annotated.class, Implementing.class, Closing.class, Factory.class)
+                    .withUserConfiguration(Annotated.class, Implementing.class, OwnInterface.class, Closing.class, Factory.class)
                     .withBean("second", Annotated.class)
                     .run(context -> assertThat(context).hasNotFailed());
         } finally {

@@ -1,7 +1,5 @@
 package dev.holdfast.spring.internal.fence;
 
-import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.spring.internal.OptionalLibraries;
@@ -118,6 +116,7 @@ final class FencedCall implements CallGuard {
         }
     }
 
+    /** The client has logged and counted the loss in any case. */
     @Override
     public boolean excusesLoss() {
         return logsLossAfterCommit && hadFencedTransaction && unverifiedTransactions == 0;
@@ -127,13 +126,5 @@ final class FencedCall implements CallGuard {
     @Override
     public void scopeEnded(LockScope scope) {
         owners.forEach(owner -> owner.scopeEnded(scope));
-        for (Lease lease : scope.leases()) {
-            if (excusesLoss() && lease.state() == LeaseState.LOST) {
-                method.log()
-                        .warn(lease + " was lost, but the fence had verified all commits of the call, and"
-                                + " holdfast.fence.loss-after-commit=log is set. Work outside those transactions may have"
-                                + " overlapped with another holder");
-            }
-        }
     }
 }

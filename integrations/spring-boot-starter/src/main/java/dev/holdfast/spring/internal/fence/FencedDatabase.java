@@ -17,6 +17,7 @@ import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
+import org.springframework.jdbc.support.JdbcUtils;
 import org.springframework.orm.jpa.DefaultJpaDialect;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionManager;
@@ -126,25 +127,27 @@ final class FencedDatabase {
         return new DelegatingDataSource(source) {
             @Override
             public Connection getConnection() throws SQLException {
-                if (TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
-                    return writableConnection();
-                }
                 Connection held = idleConnection();
-                return held == null
-                        ? super.getConnection()
-                        : new SingleConnectionDataSource(held, true).getConnection();
+                return held == null ? writableConnection() : new SingleConnectionDataSource(held, true).getConnection();
             }
         };
     }
 
     /** Hides the caller's read-only flag, by which a routing data source would select a replica. */
     private Connection writableConnection() throws SQLException {
+        if (!TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
+            return source.getConnection();
+        }
         TransactionSynchronizationManager.setCurrentTransactionReadOnly(false);
+        Connection connection = null;
         try {
-            Connection connection = source.getConnection();
-            // A lazy proxy selects its server only now. If that fails, it holds nothing that needs closing.
+            connection = source.getConnection();
+            // A lazy proxy selects its server only now.
             var unused = connection.getMetaData();
             return connection;
+        } catch (SQLException e) {
+            JdbcUtils.closeConnection(connection);
+            throw e;
         } finally {
             TransactionSynchronizationManager.setCurrentTransactionReadOnly(true);
         }

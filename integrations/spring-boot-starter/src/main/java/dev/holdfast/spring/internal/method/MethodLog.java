@@ -24,7 +24,7 @@ public final class MethodLog {
         }
     }
 
-    public void warn(String problem) {
+    void warn(String problem) {
         LOG.log(System.Logger.Level.WARNING, "@DistributedLock on " + method + ": " + problem);
     }
 

@@ -93,7 +93,7 @@ public final class LockScope {
         return Objects.requireNonNull(leases.get(name));
     }
 
-    public List<Lease> leases() {
+    List<Lease> leases() {
         return List.copyOf(leases.values());
     }
 
