@@ -69,6 +69,31 @@ class AdaptersIT {
                 .contains("Node-loss tolerance: not tested", "Token monotonicity:  not tested");
     }
 
+    @Tag("full")
+    @Test
+    void lockThatAnswersBusyWithoutARequestPasses() throws Exception {
+        Map<String, Long> heldUntil = new ConcurrentHashMap<>();
+        System.setProperty(ONLY, "G1_underConnectionResetAtEachRequest");
+        String verdict = verify("local-guard", server -> new SetNxAdapter(server) {
+            @Override
+            public boolean tryLock(String name, String owner, Duration lease) {
+                long now = System.nanoTime();
+                if (heldUntil.getOrDefault(name, now) - now > 0 || !super.tryLock(name, owner, lease)) {
+                    return false;
+                }
+                heldUntil.put(name, now + lease.toNanos());
+                return true;
+            }
+
+            @Override
+            public void unlock(String name, String owner) {
+                heldUntil.remove(name);
+                super.unlock(name, owner);
+            }
+        });
+        assertThat(verdict).contains("1 check passed");
+    }
+
     /** The owner of an {@code RLock} is a thread, so a late unlock also fits that thread's next acquisition. */
     @Tag("full")
     @Test

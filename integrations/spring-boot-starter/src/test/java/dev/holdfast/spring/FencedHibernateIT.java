@@ -190,15 +190,15 @@ class FencedHibernateIT {
             jdbc.update("INSERT INTO item (id, stock) VALUES (1, 100)");
             TransactionTemplate reading = new TransactionTemplate(shop.getBean(PlatformTransactionManager.class));
             reading.setReadOnly(true);
-                reading.executeWithoutResult(status -> {
-                    assertThat(jdbc.queryForObject("SHOW default_transaction_read_only", String.class))
-                            .isEqualTo("on");
-                    shop.getBean(FencedInstance.Calls.class)
-                            .inNewTransaction(() -> jdbc.update("UPDATE item SET stock = stock - 1"));
-                    assertThat(TransactionSynchronizationManager.isCurrentTransactionReadOnly())
-                            .isTrue();
-                });
-                assertThat(jdbc.queryForList("SELECT * FROM holdfast_fence")).isEmpty();
+            reading.executeWithoutResult(status -> {
+                assertThat(jdbc.queryForObject("SHOW default_transaction_read_only", String.class))
+                        .isEqualTo("on");
+                shop.getBean(FencedInstance.Calls.class)
+                        .inNewTransaction(() -> jdbc.update("UPDATE item SET stock = stock - 1"));
+                assertThat(TransactionSynchronizationManager.isCurrentTransactionReadOnly())
+                        .isTrue();
+            });
+            assertThat(jdbc.queryForList("SELECT * FROM holdfast_fence")).isEmpty();
             assertThat(jdbc.queryForObject("SELECT stock FROM item", Integer.class))
                     .isEqualTo(99);
         }

@@ -61,7 +61,9 @@ class LossAfterCommitIT {
             }
             assertThat(jdbc.queryForObject("SELECT 100 - stock FROM item", Integer.class))
                     .isEqualTo(expectedSales);
-            Wait.until("a loss is logged", () -> warnings.messages().stream().anyMatch(message -> message.contains("was lost")));
+            Wait.until(
+                    "a loss is logged",
+                    () -> warnings.messages().stream().anyMatch(message -> message.contains("was lost")));
             MeterRegistry meters = shop.getBean(MeterRegistry.class);
             Wait.until(
                     "the losses are counted",

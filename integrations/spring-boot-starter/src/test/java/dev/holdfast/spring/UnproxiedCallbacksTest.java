@@ -177,7 +177,8 @@ class UnproxiedCallbacksTest {
                     .withClassLoader(new FilteredClassLoader(Shop.BOOT3_ACTUATOR))
                     .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class))
                     .withPropertyValues("holdfast.uri=memory:")
-                    .withUserConfiguration(Annotated.class, Implementing.class, OwnInterface.class, Closing.class, Factory.class)
+                    .withUserConfiguration(
+                            Annotated.class, Implementing.class, OwnInterface.class, Closing.class, Factory.class)
                     .withBean("second", Annotated.class)
                     .run(context -> assertThat(context).hasNotFailed());
         } finally {

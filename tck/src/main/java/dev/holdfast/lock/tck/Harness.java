@@ -64,7 +64,7 @@ public interface Harness extends AutoCloseable {
      * Returns the lease that most checks request. It should be short, but at least the backend's minimum.
      *
      * <p>Without an override, the TCK lengthens the lease to 2 s or 4 s if the machine is busy or the servers are slow.
-     * It lengthens {@link #kept()} by the same time, and {@link #operationTimeout()} by the same factor.
+     * It multiplies {@link #kept()} and {@link #operationTimeout()} by the same factor.
      */
     default Duration lease() {
         return Duration.ofSeconds(1);

@@ -62,7 +62,7 @@ class LeaseChoiceTest {
     }
 
     /** On virtual time the TCK chooses a lease only for such a harness. */
-    private static final class WithoutLease extends MemoryHarness implements LeaseChoice.Adjustable {
+    private static class WithoutLease extends MemoryHarness implements LeaseChoice.Adjustable {
         WithoutLease(BackendInterceptor backend) {
             super(true, true, backend::around);
         }
@@ -171,6 +171,26 @@ class LeaseChoiceTest {
         };
         assertThat(ConsoleSummary.of(run(backend, RENEWAL))).doesNotContain("Lease: ");
         assertThat(backend.leaseSeconds).containsExactly(1L);
+    }
+
+    @Test
+    void serversThatKeepALockForSeveralLeasesPassWithALongerLease() {
+        Delayed backend = new Delayed(SLOW, Duration.ZERO) {
+            @Override
+            AcquireAttempt attempt(AcquireAttempt attempt) {
+                return LeaseSaboteurs.leased(lease -> lease.toSeconds() < 10 ? lease.multipliedBy(5) : lease)
+                        .attempt(attempt);
+            }
+        };
+        Harness harness = new WithoutLease(backend) {
+            @Override
+            public Duration kept() {
+                return lease().multipliedBy(5);
+            }
+        };
+        Report report = run(harness, "G8_requestArrivesAfterARivalHasComeAndGone");
+        assertThat(ConsoleSummary.of(report)).contains("Lease: 2000 ms").doesNotContain("repeated");
+        assertThat(report.count(CheckResult.Outcome.PASSED)).isOne();
     }
 
     @Test

@@ -1,6 +1,8 @@
 package dev.holdfast.lock.tck.seeded;
 
+import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.LeaseLoss;
+import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
@@ -53,6 +55,14 @@ final class SeededBackend implements LockBackend, HandOver {
 
     @Override
     public Observed observed() {
+        if (variant == SqlVariant.FEW_CLAIMS_AND_COMMIT_IS_ONLY_LOGGED) {
+            return new Observed(
+                    SeededProvider.GUARANTEES.toBuilder()
+                            .without(Property.EXCLUSION, Fault.LATE_REQUEST)
+                            .without(Property.TOKEN_ORDER, Fault.LATE_REQUEST)
+                            .build(),
+                    List.of("late requests are not claimed"));
+        }
         return OBSERVED;
     }
 

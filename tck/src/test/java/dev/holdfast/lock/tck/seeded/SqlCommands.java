@@ -96,7 +96,18 @@ final class SqlCommands implements Commands {
                 connection.setAutoCommit(true);
                 yield token;
             }
-            case FAILED_COMMIT_IS_ONLY_LOGGED -> updateAndLogFailedCommit(grant, available, micros);
+            case FAILED_COMMIT_IS_ONLY_LOGGED, FEW_CLAIMS_AND_COMMIT_IS_ONLY_LOGGED ->
+                updateAndLogFailedCommit(grant, available, micros);
+            case LONG_TAKEOVER_AND_COMMIT_IS_ONLY_LOGGED -> {
+                if (select("1", "expires > 0 AND " + FREE) == 0) {
+                    yield update(grant, available, micros);
+                }
+                // A sweep that covers only the first requests would miss the commit.
+                for (int i = 0; i < 35; i++) {
+                    select("1", "true");
+                }
+                yield updateAndLogFailedCommit(grant, available, micros);
+            }
             case TIMEOUT_COUNTS_AS_A_GRANT -> {
                 try {
                     yield update(grant, available, micros);

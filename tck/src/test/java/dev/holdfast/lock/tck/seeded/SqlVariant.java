@@ -21,6 +21,11 @@ enum SqlVariant implements Variant {
     RENEW_IGNORES_OWNER("G8_renewalRacesWithExpiry", "request 1 of a renewal"),
 
     FAILED_COMMIT_IS_ONLY_LOGGED("G1_underConnectionResetAtEachRequest", "of an acquire was hit by", "two holders"),
+    LONG_TAKEOVER_AND_COMMIT_IS_ONLY_LOGGED(
+            "G1_underConnectionResetAtEachRequest", "of an expired lock was hit by", "two holders"),
+    /** Does not claim to survive late requests, which must not excuse the reset. */
+    FEW_CLAIMS_AND_COMMIT_IS_ONLY_LOGGED(
+            "G1_underConnectionResetAtEachRequest", "of an acquire was hit by", "two holders"),
     FAILED_RENEWAL_IS_ONLY_LOGGED("G1_underConnectionResetAtEachRequest", "of a renewal was hit by", "two holders"),
     TIMEOUT_COUNTS_AS_A_GRANT("G1_underReplyLostAtEachRequest", "request 2 of an acquire of a busy lock lost its"),
 

@@ -49,7 +49,9 @@ final class BeanCallbacks {
     }
 
     private static boolean isCallbackInterface(Class<?> type) {
-        return type == InitializingBean.class || type == DisposableBean.class || (Aware.class.isAssignableFrom(type) && type.getName().startsWith("org.springframework."));
+        return type == InitializingBean.class
+                || type == DisposableBean.class
+                || (Aware.class.isAssignableFrom(type) && type.getName().startsWith("org.springframework."));
     }
 
     /** Spring infers a method for a {@code @Bean} without one, and closes any other {@link AutoCloseable}. */

@@ -182,6 +182,9 @@ public interface InterleavingChecks {
                 .add(SweptOperation.ACQUIRE)
                 .add(SweptOperation.CONTEND)
                 .add(SweptOperation.RELEASE);
+        if (ctx.effective().hold() == HoldModel.LEASE) {
+            sweep.add(SweptOperation.TAKEOVER);
+        }
         if (!ctx.isAdapter(LockKind.FIXED_LEASE)) {
             sweep.add(SweptOperation.RENEW);
         }

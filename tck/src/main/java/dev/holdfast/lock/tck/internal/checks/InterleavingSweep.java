@@ -84,12 +84,17 @@ final class InterleavingSweep {
             add(modes, SweptOperation.WAIT_FOR_FIXED_LEASE, rivals);
             return;
         }
+        if (requests == 0 && operation == SweptOperation.CONTEND) {
+            // The library knows without a request that the lock is busy, because its holder is in the same JVM.
+            return;
+        }
         String subject = modes.describe(operation.toString());
         assertConclusive(requests > 0, "not injected: the route saw no request of %s", subject);
         int covered = Math.min(requests, maxRequests(modes, operation, rivals));
         ctx.log("the sweep covers " + covered + " of the " + requests + " requests of " + subject);
         for (RequestFault fault : faults) {
-            for (int index = 0; index < covered; index++) {
+            // The request that decides the outcome, such as a commit, is among the last.
+            for (int index = requests - covered; index < requests; index++) {
                 plans.add(new Plan(operation, index, false, Rival.WAITS, modes, fault));
             }
         }
@@ -161,6 +166,9 @@ final class InterleavingSweep {
     private int maxRequests(Modes modes, SweptOperation operation, Rival... rivals) throws Exception {
         if (!faults.isEmpty() && ctx.isGateProfile()) {
             return FAULTS_IN_GATE;
+        }
+        if (!faults.isEmpty() && modes == Modes.EXCLUSIVE) {
+            return ctx.rounds(16, 64);
         }
         if (List.of(rivals).contains(Rival.SAME_CALLER) && !ctx.isAdapter()) {
             // Each of these trials waits for a timeout, and the engine already gives each acquisition its own ID.

@@ -149,7 +149,10 @@ final class InterleavingTrial {
 
     /** Starts counting the client's requests. */
     void arm() {
-        client.recordFault(Fault.LATE_REQUEST);
+        // A recorded fault waives the evidence against a provider that does not claim it.
+        if (plan.fault() == null || plan.fault() == RequestFault.LATE_RESPONSE) {
+            client.recordFault(Fault.LATE_REQUEST);
+        }
         if (plan.rival().isSameCaller()) {
             client.route().delayRequestAfter(plan.index());
         } else if (injectedAtStart()) {
