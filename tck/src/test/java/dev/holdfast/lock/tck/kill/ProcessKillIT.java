@@ -7,7 +7,8 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.tck.process.WallClock;
 import java.time.Duration;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -32,14 +33,14 @@ class ProcessKillIT extends RealTimeKillSupport {
         assertDetects(new OneTableForEachProcess(), "L2_jumpsOfTheWallClockChangeNothing", "evidence: two holders: ");
     }
 
-    /** Grants the first request and reports every later one as busy. */
+    /** Grants the first request for each lock, and reports every later one as busy. */
     private static final class GrantsOnce extends OneTableForEachProcess {
-        private final AtomicBoolean first = new AtomicBoolean(true);
+        private final Set<String> granted = ConcurrentHashMap.newKeySet();
 
         @Override
         AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
                 throws BackendException, InterruptedException {
-            return first.getAndSet(false)
+            return granted.add(attempt.name())
                     ? super.acquire(client, attempt, deadline)
                     : new AcquireResult.Busy(Duration.ofMillis(20));
         }
