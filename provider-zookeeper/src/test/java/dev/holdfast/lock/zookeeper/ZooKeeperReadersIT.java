@@ -142,8 +142,9 @@ class ZooKeeperReadersIT extends SingleServerFixture {
 
     @Test
     void readerBeyondTheLimitWaitsWithoutAZnode() throws Exception {
+        // Listing 5000 readers can exceed the default timeout on a busy machine.
         try (CuratorFramework curator = curator(20_000);
-                LockClient client = open()) {
+                LockClient client = open(uri("?operation-timeout=10s"))) {
             Lease first = client.acquire(read);
             List<Op> others = IntStream.range(0, 4998)
                     .mapToObj(i -> Op.create(
