@@ -3,14 +3,15 @@ package dev.holdfast.lock.bench;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 
 /**
  * Draws ratios as an SVG bar chart for light and dark pages. Bars start at 1 on a logarithmic axis, so a loss is as
  * visible as a win of the same factor. All columns have the same scale.
  */
 final class BarChart {
-    /** One library on one backend, with a ratio for each column. */
-    record Row(String backend, String library, List<Series> ratios) {}
+    /** One library on one backend, with a ratio for each column. The ratio of an unstable measurement is absent. */
+    record Row(String backend, String library, List<Optional<Series>> ratios) {}
 
     /** A difference below this factor can reverse in another run. */
     private static final double NOISE = 1.15;
@@ -38,12 +39,14 @@ final class BarChart {
               .noise { fill: #8c959f; fill-opacity: 0.22 }
               .grid { stroke: #8c959f; stroke-opacity: 0.35 }
               .mark { stroke: #1f2328 }
+              .clipped { fill: #1f2328 }
               @media (prefers-color-scheme: dark) {
                 text { fill: #e6edf3 }
                 .page { fill: #0d1117 }
                 .note, .tick { fill: #9198a1 }
                 .win { fill: #5b9bff }
                 .mark { stroke: #e6edf3 }
+                .clipped { fill: #e6edf3 }
               }
             </style>
             """;
@@ -58,6 +61,7 @@ final class BarChart {
         bottom = TOP + rows.size() * ROW_HEIGHT;
         rows.stream()
                 .flatMap(row -> row.ratios.stream())
+                .flatMap(Optional::stream)
                 .map(ratio -> Math.log(ratio.median()) / Math.log(2))
                 .filter(Double::isFinite)
                 .forEach(exponent -> {
@@ -81,13 +85,18 @@ final class BarChart {
                 "note",
                 MARGIN,
                 chart.bottom + 44,
-                "Holdfast is faster to the right of 1×. Differences within the grey band are noise. Thin lines show the range of the rounds.");
-        chart.text("note", MARGIN, chart.bottom + 62, machine);
+                "Holdfast is faster to the right of 1×. A bar is coloured if it leaves the grey band of 15% and all rounds agree on the winner.");
+        chart.text(
+                "note",
+                MARGIN,
+                chart.bottom + 62,
+                "Thin lines show the range of the rounds, with an arrow if it continues beyond the axis.");
+        chart.text("note", MARGIN, chart.bottom + 80, machine);
         return String.format(Locale.ROOT, """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" role="img" aria-label="%3$s">
                 %4$s<rect class="page" width="%1$d" height="%2$d"/>
                 %5$s</svg>
-                """, WIDTH, chart.bottom + 76, escape(title), STYLE, chart.out);
+                """, WIDTH, chart.bottom + 94, escape(title), STYLE, chart.out);
     }
 
     private void axis(int column, String heading) {
@@ -113,13 +122,32 @@ final class BarChart {
         }
         text("library", LIBRARY_LEFT, middle + 4, row.library);
         for (int column = 0; column < row.ratios.size(); column++) {
-            Series ratio = row.ratios.get(column);
-            double median = ratio.median();
-            String style = median > NOISE ? "win" : median < 1 / NOISE ? "loss" : "tie";
-            rectangle(style, x(column, 1), x(column, median), middle - 7, 14);
-            line("mark", x(column, ratio.min()), x(column, ratio.max()), middle, middle);
-            text("value", x(column, highest) + 8, middle + 4, Series.format(median) + "×");
+            Optional<Series> ratio = row.ratios.get(column);
+            if (ratio.isPresent()) {
+                bar(column, ratio.get(), middle);
+            } else {
+                text("note", x(column, highest) + 8, middle + 4, "unstable");
+            }
         }
+    }
+
+    private void bar(int column, Series ratio, int middle) {
+        double median = ratio.median();
+        boolean win = median > NOISE && ratio.min() > 1;
+        boolean loss = median < 1 / NOISE && ratio.max() < 1;
+        rectangle(win ? "win" : loss ? "loss" : "tie", x(column, 1), x(column, median), middle - 7, 14);
+        line("mark", x(column, ratio.min()), x(column, ratio.max()), middle, middle);
+        if (ratio.min() < lowest) {
+            arrowhead(x(column, lowest), middle, -5);
+        }
+        if (ratio.max() > highest) {
+            arrowhead(x(column, highest), middle, 5);
+        }
+        text("value", x(column, highest) + 8, middle + 4, Series.format(median) + "×");
+    }
+
+    private void arrowhead(double x, int y, int length) {
+        append("<path class=\"clipped\" d=\"M%.1f %d v8 l%d -4 z\"/>\n", x, y - 4, length);
     }
 
     private double x(int column, double ratio) {

@@ -22,9 +22,7 @@ public final class Bench {
             --quick  shorter runs
             --only   measures only these workloads: few, few_remote, few_slow_disk, keys, keys_times_ten, pods,
                      pods_slow_disk, hot, single, group, permits, reads, replicated
-            A complete run updates docs/benchmarks.md; any other run writes to bench/target/results.""";
-
-    private static final int ROUNDS = 5;
+            A complete run updates bench/results.md and docs/benchmarks.svg; any other run writes to bench/target/results.""";
 
     private final Duration duration;
     private final List<Workload> workloads;
@@ -62,9 +60,9 @@ public final class Bench {
         boolean complete = backends.isEmpty() && !quick && bench.measuresEverything();
         if (backends.isEmpty() && workloads.contains(ReplicatedThroughput.WORKLOAD)) {
             bench.log("locks that wait for a Redis replica");
-            ReplicatedThroughput.measure(ROUNDS, bench.duration, bench.results);
+            ReplicatedThroughput.measure(bench.duration, bench.results);
         }
-        bench.run(suites, existing, memory, failover, Path.of(complete ? "docs" : "bench/target/results"));
+        bench.run(suites, existing, memory, failover, complete);
         System.exit(bench.results.violations() == 0 ? 0 : 1);
     }
 
@@ -98,11 +96,11 @@ public final class Bench {
         return workloads.containsAll(List.of(Workload.values()));
     }
 
-    private void run(List<Suite> suites, Map<String, Suite> existing, boolean memory, boolean failover, Path directory)
+    private void run(List<Suite> suites, Map<String, Suite> existing, boolean memory, boolean failover, boolean publish)
             throws Exception {
         if (memory && measuresEverything()) {
             log("engine overhead on the memory backend");
-            EngineOverhead.measure(ROUNDS, duration, results);
+            EngineOverhead.measure(Rounds.COUNT, duration, results);
         }
         log("starting servers");
         List<Deployment> deployments = Deployment.start(suites);
@@ -128,9 +126,10 @@ public final class Bench {
                 log("killing Redis primaries");
                 FailoverRecovery.measure(results);
             }
-            Report report = new Report(results, deployments, workloads);
-            System.out.println(report.write(directory, conditions()));
-            log("results are in " + directory);
+            Path tables = Path.of(publish ? "bench/results.md" : "bench/target/results/benchmarks.md");
+            Path chart = Path.of(publish ? "docs" : "bench/target/results", "benchmarks.svg");
+            System.out.println(new Report(results, deployments, workloads).write(tables, chart, conditions()));
+            log("results are in " + tables + " and " + chart);
         } finally {
             for (Deployment deployment : deployments) {
                 deployment.close();
@@ -138,27 +137,19 @@ public final class Bench {
         }
     }
 
-    /** Measures each workload with the peers taking turns. The first round only warms up the JIT compiler, and is longest for the first workload. */
+    /** Measures each workload. The first one has the longest warm-up. */
     Results measure(Deployment deployment) throws Exception {
+        Suite suite = deployment.suite();
         for (Workload workload : workloads) {
-            for (int round = 0; round <= ROUNDS; round++) {
-                for (Peer peer : deployment.suite().peers(workload)) {
-                    LoadRun run = new LoadRun(workload, "bench-" + runs++);
-                    Map<Metric, Double> metrics = run.measure(
-                            deployment.clients(peer, workload),
-                            deployment.stats(),
-                            round == 0
-                                    ? duration.multipliedBy(
-                                            workload == workloads.get(0)
-                                                    ? deployment.suite().warmUpRuns()
-                                                    : 2)
-                                    : workload.runLength(duration));
-                    results.addViolations(run.violations());
-                    if (round > 0) {
-                        results.add(peer, workload, metrics);
-                    }
-                }
-            }
+            Duration warmUp = duration.multipliedBy(workload == workloads.get(0) ? suite.warmUpRuns() : 2);
+            Duration standard = workload.runLength(duration);
+            Rounds.measure(workload, suite.peers(workload), warmUp, standard, results, (peer, length) -> {
+                LoadRun run = new LoadRun(workload, "bench-" + runs++);
+                Map<Metric, Double> metrics =
+                        run.measure(deployment.clients(peer, workload), deployment.stats(), length);
+                results.addViolations(run.violations());
+                return metrics;
+            });
             deployment.disconnect();
         }
         return results;
@@ -168,8 +159,9 @@ public final class Bench {
         return String.format(
                 Locale.ROOT,
                 "Cells show the median [range] of %d"
-                        + " interleaved runs of at least %.2f s. The workload \"keys x10\" ran on %s threads.",
-                ROUNDS,
+                        + " interleaved runs of at least %.2f s. A throughput is *unstable* if its range exceeded a factor of two, also when"
+                        + " the workload was repeated. The workload \"keys x10\" ran on %s threads.",
+                Rounds.COUNT,
                 duration.toMillis() / 1e3,
                 Threads.HAS_VIRTUAL ? "virtual" : "platform");
     }

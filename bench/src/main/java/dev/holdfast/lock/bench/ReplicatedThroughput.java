@@ -12,7 +12,6 @@ import io.lettuce.core.RedisURI;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Collectors;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisSentinelClient;
@@ -56,8 +55,7 @@ final class ReplicatedThroughput {
         });
     }
 
-    /** Lets the peers take turns. The first round only warms up the JIT compiler. */
-    static void measure(int rounds, Duration duration, Results results) throws Exception {
+    static void measure(Duration duration, Results results) throws Exception {
         List<Peer.Client> clients = new ArrayList<>();
         try (RedisSentinels servers = RedisSentinels.start()) {
             RedisStats stats = new RedisStats(
@@ -66,20 +64,14 @@ final class ReplicatedThroughput {
                 for (Peer peer : PEERS) {
                     clients.add(peer.opener().open(LockOptions.parse(servers.uri())));
                 }
-                for (int round = 0; round <= rounds; round++) {
-                    for (Peer peer : PEERS) {
-                        Map<Metric, Double> metrics = new LoadRun(WORKLOAD, "replicated-" + System.nanoTime())
-                                .measure(
-                                        List.of(clients.get(PEERS.indexOf(peer))),
-                                        stats,
-                                        round == 0
-                                                ? duration.multipliedBy(WARM_UP_RUNS)
-                                                : WORKLOAD.runLength(duration));
-                        if (round > 0) {
-                            results.add(peer, WORKLOAD, metrics);
-                        }
-                    }
-                }
+                Rounds.measure(
+                        WORKLOAD,
+                        PEERS,
+                        duration.multipliedBy(WARM_UP_RUNS),
+                        WORKLOAD.runLength(duration),
+                        results,
+                        (peer, length) -> new LoadRun(WORKLOAD, "replicated-" + System.nanoTime())
+                                .measure(List.of(clients.get(PEERS.indexOf(peer))), stats, length));
             } finally {
                 stats.close();
                 for (Peer.Client client : clients) {

@@ -21,6 +21,11 @@ final class Results {
                         .add(value));
     }
 
+    /** Removes the peer's rounds of the workload. The violations that occurred in them still count. */
+    void discard(Peer peer, Workload workload) {
+        rounds.keySet().removeIf(key -> key.peer.equals(peer) && key.workload == workload);
+    }
+
     Optional<Series> find(Peer peer, @Nullable Workload workload, Metric metric) {
         return Optional.ofNullable(rounds.get(new Key(peer, workload, metric))).map(Series::new);
     }

@@ -29,6 +29,11 @@ record Series(List<Double> rounds) {
         return Collections.max(rounds);
     }
 
+    /** Returns whether the rounds lie within a factor of two. */
+    boolean isStable() {
+        return max() <= 2 * min();
+    }
+
     /** Divides round by round, so that other load on the machine affects both sides of a ratio alike. */
     Series dividedBy(Series other) {
         return new Series(IntStream.range(0, Math.min(rounds.size(), other.rounds.size()))

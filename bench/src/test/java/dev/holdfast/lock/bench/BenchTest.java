@@ -153,7 +153,7 @@ class BenchTest {
                     HOLDFAST,
                     Workload.READS,
                     Map.of(Metric.THROUGHPUT, 900.0, Metric.WRITER_P99, 70.0, Metric.READER_P99, 60.0));
-            new Report(results, List.of(deployment), List.of(Workload.READS)).write(directory, "");
+            new Report(results, List.of(deployment), List.of(Workload.READS)).write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"), "");
             assertThat(directory.resolve("benchmarks.md"))
                     .content()
                     .containsSubsequence("95% reads", "writer p99 ms", "| memory | **Holdfast** | 900 | 70.0 | 60.0 |")
@@ -168,7 +168,7 @@ class BenchTest {
             results.add(HOLDFAST, Workload.PERMITS, Map.of(Metric.PERMITS_IN_USE, 27.0));
             results.add(SemaphoreControl.of(HOLDFAST), Workload.PERMITS, Map.of(Metric.PERMITS_IN_USE, 30.0));
             new Report(results, List.of(deployment), List.of(Workload.PERMITS, Workload.FEW_REMOTE))
-                    .write(directory, "");
+                    .write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"), "");
             assertThat(directory.resolve("benchmarks.md"))
                     .content()
                     .containsSubsequence("permits in use", "**Holdfast** | 27.0", "32 plain Holdfast locks | 30.0");

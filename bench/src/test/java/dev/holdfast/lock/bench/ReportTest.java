@@ -6,12 +6,14 @@ import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
 import org.w3c.dom.Element;
 
-/** Tests medians, ratios, the page and the chart. */
+/** Tests medians, ratios and the chart. */
 class ReportTest {
     @Test
     void theChartHasARowForEachLibraryAndNoneForHandWrittenLocks() {
@@ -24,7 +26,45 @@ class ReportTest {
         }
         assertThat(Report.chartRows(results, suite, List.of(Workload.FEW, Workload.PODS)))
                 .extracting(BarChart.Row::ratios)
-                .containsExactly(List.of(Series.of(0.8), Series.of(3)), List.of(Series.of(2), Series.of(3)));
+                .containsExactly(ratios(Series.of(0.8), Series.of(3)), ratios(Series.of(2), Series.of(3)));
+    }
+
+    @Test
+    void theChartLeavesOutAnUnstableMeasurement() {
+        Suite suite = new PostgresSuite();
+        Results results = new Results();
+        for (Peer peer : suite.peers(Workload.FEW)) {
+            results.add(peer, Workload.FEW, Map.of(Metric.THROUGHPUT, 10.0));
+            results.add(
+                    peer, Workload.FEW, Map.of(Metric.THROUGHPUT, peer.name().equals("ShedLock JDBC") ? 21.0 : 10.0));
+        }
+        List<BarChart.Row> rows = Report.chartRows(results, suite, List.of(Workload.FEW));
+        assertThat(rows)
+                .extracting(BarChart.Row::ratios)
+                .containsExactly(List.of(Optional.empty()), ratios(Series.of(1, 1)));
+        assertThat(BarChart.svg("ratios", List.of("free"), rows, "")).containsOnlyOnce(">unstable<");
+    }
+
+    @Test
+    void aBarIsColouredOnlyIfAllRoundsAgree() {
+        assertThat(chartOf(Series.of(1.5, 1.5, 0.9), Series.of(0.6, 0.6, 1.1)))
+                .doesNotContain("class=\"win\"", "class=\"loss\"");
+    }
+
+    @Test
+    void aWhiskerBeyondTheAxisEndsInAnArrow() {
+        assertThat(chartOf(Series.of(1.5, 1.5, 2), Series.of(0.6, 0.6, 0.5))).doesNotContain("class=\"clipped\"");
+        assertThat(chartOf(Series.of(1.5, 1.5, 2.5), Series.of(0.6, 0.6, 0.4)))
+                .containsSubsequence("class=\"clipped\"", " l5 ", "class=\"clipped\"", " l-5 ");
+    }
+
+    private static String chartOf(Series free, Series contended) {
+        BarChart.Row row = new BarChart.Row("Redis", "a lock", ratios(free, contended));
+        return BarChart.svg("ratios", List.of("free", "contended"), List.of(row), "");
+    }
+
+    private static List<Optional<Series>> ratios(Series... columns) {
+        return Stream.of(columns).map(Optional::of).toList();
     }
 
     @Test
@@ -58,20 +98,13 @@ class ReportTest {
     }
 
     @Test
-    void keepsTheTextAroundTheGeneratedPart() {
-        String page = "before\n" + Report.BEGIN + "old figures\n" + Report.END + "after\n";
-        assertThat(Report.replaceGenerated(page, "new figures\n"))
-                .isEqualTo("before\n" + Report.BEGIN + "\nnew figures\n\n" + Report.END + "after\n");
-    }
-
-    @Test
     void chartShowsALossAsLargeAsTheSameWin() throws Exception {
         String svg = BarChart.svg(
                 "ratios",
                 List.of("free", "contended"),
                 List.of(
-                        new BarChart.Row("Redis", "a <lock> & more", List.of(Series.of(4, 5, 3), Series.of(0.25))),
-                        new BarChart.Row("Redis", "another", List.of(Series.of(1.1), Series.of(0.9)))),
+                        new BarChart.Row("Redis", "a <lock> & more", ratios(Series.of(4, 5, 3), Series.of(0.25))),
+                        new BarChart.Row("Redis", "another", ratios(Series.of(1.1), Series.of(0.9)))),
                 "a machine");
         var bars = DocumentBuilderFactory.newInstance()
                 .newDocumentBuilder()
