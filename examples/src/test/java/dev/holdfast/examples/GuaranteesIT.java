@@ -44,6 +44,18 @@ class GuaranteesIT {
             return effective.get(name).getAsString();
         }
 
+        String safety() {
+            return lower(text("safety")).replace("correctness", "**correctness**");
+        }
+
+        String waiting() {
+            return lower(declared.get("waiting").getAsString());
+        }
+
+        String sharedLocks() {
+            return declared.get("sharedLocks").getAsBoolean() ? "yes" : "no";
+        }
+
         String cell(Property property, Fault fault) {
             if (has("impossible", fault)) {
                 return "n/a";
@@ -116,8 +128,8 @@ class GuaranteesIT {
         StringBuilder table = new StringBuilder();
         row(table, "", columns, Column::title);
         table.append("|---".repeat(columns.size() + 1)).append("|\n");
-        row(table, "safety (derived)", columns, c -> c.text("safety").replace("CORRECTNESS", "**CORRECTNESS**"));
-        row(table, "fencing tokens", columns, c -> c.text("fencing"));
+        row(table, "safety (derived)", columns, Column::safety);
+        row(table, "fencing tokens", columns, c -> lower(c.text("fencing")));
         for (Property property : Property.values()) {
             survives(table, property, columns);
         }
@@ -127,6 +139,8 @@ class GuaranteesIT {
         });
         row(table, "scope of exclusion", columns, c -> lower(c.text("scope")));
         row(table, "order of waiters", columns, c -> c.text("fairness").equals("FIFO") ? "FIFO" : "any");
+        row(table, "waiting", columns, Column::waiting);
+        row(table, "read-write locks", columns, Column::sharedLocks);
         row(
                 table,
                 "nodes that may be lost",
