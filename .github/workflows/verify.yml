@@ -44,12 +44,25 @@ jobs:
         with:
           distribution: temurin
           java-version: 17
+      # The full run needs more libraries than the gate, and a cache is never updated under its key.
+      - uses: actions/cache@v4
+        with:
+          path: ~/.m2/repository
+          key: maven-${{ matrix.run == 'gate' && 'gate' || 'full' }}-${{ hashFiles('pom.xml', '*/pom.xml', 'integrations/*/pom.xml') }}
+          restore-keys: maven-${{ matrix.run == 'gate' && 'gate' || 'full' }}-
+      - name: Let root's Maven use the cached repository
+        run: |
+          mkdir -p ~/.m2/repository
+          sudo mkdir -p /root/.m2/repository
+          sudo mount --bind ~/.m2/repository /root/.m2/repository
       - name: Build and test as root, which power loss and partitions need
         env:
           RUN: ${{ matrix.run }}
         run: |
           if [ "$RUN" = gate ]; then set -- --gate; else set -- --full "$RUN"; fi
           sudo --preserve-env=JAVA_HOME .ci/run "$@"
+      - name: Let the cache action read root's downloads
+        run: sudo chown -R "$(id -u):$(id -g)" ~/.m2/repository
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
@@ -78,6 +91,7 @@ jobs:
         with:
           distribution: temurin
           java-version: ${{ matrix.java }}
+          cache: maven
       - run: sudo rm /usr/bin/cc
       - run: ./holdfast demo
       - run: ./verify ${{ matrix.options }}
