@@ -2,6 +2,7 @@ package dev.holdfast.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.Option;
 import dev.holdfast.lock.memory.MemoryLockProvider;
@@ -22,9 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks the headings and option tables of the backend pages, and the links on all pages. */
+/** Checks the headings of the backend pages, the option tables, and the links on all pages. */
 class PagesTest {
     private static final List<String> HEADINGS = List.of("Connecting", "Options", "Guarantees", "Failure modes");
+    private static final Path CONFIGURATION = Markdown.ROOT.resolve("docs/configuration.md");
     private static final Pattern LINK = Pattern.compile("\\]\\((?!http)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
 
@@ -55,11 +57,27 @@ class PagesTest {
     @ParameterizedTest
     @MethodSource("providers")
     void optionTableMatchesTheCode(LockProvider provider) {
-        Map<String, String> documented = options(page(provider));
-        assertThat(documented.keySet())
-                .containsExactlyInAnyOrderElementsOf(
-                        provider.options().stream().map(Option::name).toList());
-        for (Option<?> option : provider.options()) {
+        Map<String, String> documented = connectionOptions();
+        documented.keySet().retainAll(names(provider.options()));
+        documented.putAll(options(page(provider), "Options"));
+        assertMatches(documented, provider.options());
+    }
+
+    @Test
+    void commonOptionTableMatchesTheCode() {
+        assertMatches(options(CONFIGURATION, "Common options"), LockOptions.COMMON);
+    }
+
+    @Test
+    void everyConnectionOptionBelongsToAProvider() {
+        List<String> accepted =
+                providers().flatMap(each -> names(each.options()).stream()).toList();
+        assertThat(accepted).containsAll(connectionOptions().keySet());
+    }
+
+    private static void assertMatches(Map<String, String> documented, List<Option<?>> options) {
+        assertThat(documented.keySet()).containsExactlyInAnyOrderElementsOf(names(options));
+        for (Option<?> option : options) {
             String fallback = documented.getOrDefault(option.name(), "");
             if (!CODE.matcher(fallback).matches()) { // Only the provider can interpret a keyword.
                 assertThat(fallback).as(option.name()).isEqualTo(show(option, fallback));
@@ -67,10 +85,22 @@ class PagesTest {
         }
     }
 
-    /** Returns the option names and defaults from the table under "Options". */
-    private static Map<String, String> options(Path page) {
+    private static List<String> names(List<Option<?>> options) {
+        return options.stream().map(Option::name).toList();
+    }
+
+    /** Returns the TLS and credential options, which the configuration page documents once for all providers. */
+    private static Map<String, String> connectionOptions() {
+        Map<String, String> options = options(CONFIGURATION, "TLS");
+        options.putAll(options(CONFIGURATION, "Rotating credentials"));
+        return options;
+    }
+
+    /** Returns the option names and defaults from the tables under a heading. */
+    private static Map<String, String> options(Path page, String heading) {
         Map<String, String> options = new HashMap<>();
-        String section = Markdown.text(page).split("\n## Options\n", -1)[1].split("\n## ", -1)[0];
+        String rest = Markdown.text(page).split("\n## " + heading + "\n", -1)[1];
+        String section = rest.split("\n## ", -1)[0];
         section.lines().filter(line -> line.startsWith("| `")).forEach(line -> {
             String[] cells = line.split(" *\\| *", -1);
             CODE.matcher(cells[1]).results().forEach(name -> options.put(name.group(1), cells[2]));
@@ -83,7 +113,7 @@ class PagesTest {
         if (fallback instanceof Duration length) {
             return length.toMillis() % 1000 == 0 ? length.toSeconds() + " s" : length.toMillis() + " ms";
         }
-        if (fallback.equals("") || fallback.equals(Set.of()) || fallback.equals(Map.of())) {
+        if (Stream.of("", List.of(), Set.of(), Map.of()).anyMatch(fallback::equals)) {
             assertThat(List.of("none", "JVM trust store")).as(option.name()).contains(documented);
             return documented;
         }
