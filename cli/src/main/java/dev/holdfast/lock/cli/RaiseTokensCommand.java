@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
             "Makes every later fencing token of the URI's namespace greater than N.",
             "Run it after a restore or a change of backend, with the highest token that any resource has seen. The"
                     + " command is idempotent and never lowers a counter. For backends without a counter,"
-                    + " docs/fencing.md has the recovery steps.",
+                    + " docs/operations.md has the recovery steps.",
             "Example: holdfast raise-tokens --above 52000 redis://host"
         },
         exitCodeListHeading = "%nExit codes:%n",
@@ -52,7 +52,7 @@ final class RaiseTokensCommand implements Callable<Integer> {
             locks.raiseTokensAbove(floor);
         } catch (UnsupportedOperationException e) {
             err.println("holdfast: " + e.getMessage());
-            err.println("Nothing was changed. Follow the recovery steps for this backend in docs/fencing.md.");
+            err.println("Nothing was changed. Follow the recovery steps for this backend in docs/operations.md.");
             err.flush();
             return ExitCode.SOFTWARE;
         }

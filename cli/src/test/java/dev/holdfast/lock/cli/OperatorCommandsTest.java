@@ -77,7 +77,7 @@ class OperatorCommandsTest {
     void raiseTokensPointsToTheRecoveryStepsIfThereIsNoCounter() {
         assertThat(new CommandLine(new RaiseTokensCommand(out, out, this::open)).execute("--above=5", "memory:"))
                 .isEqualTo(1);
-        assertThat(output.toString()).contains("Nothing was changed", "docs/fencing.md");
+        assertThat(output.toString()).contains("Nothing was changed", "docs/operations.md");
     }
 
     private final class SessionProvider implements LockProvider, LockBackend, Inspection {

@@ -85,7 +85,7 @@ public final class LockAdmin {
         }
         if (!(backend() instanceof TokenCounter counter)) {
             throw new UnsupportedOperationException("Provider " + scheme
-                    + " has no token counter that a client can raise; see docs/fencing.md for its recovery steps");
+                    + " has no token counter that a client can raise; see docs/operations.md for its recovery steps");
         }
         send("Cannot raise tokens above " + floor, deadline -> {
             counter.raiseTokensAbove(floor, deadline);
