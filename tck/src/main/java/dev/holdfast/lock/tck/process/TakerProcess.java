@@ -18,6 +18,9 @@ public final class TakerProcess implements AutoCloseable {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration SIGNAL_TIMEOUT = Duration.ofSeconds(5);
 
+    /** A JVM needs seconds of CPU time to start, and a busy machine may give it only a small share of a core. */
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
+
     private final String processName;
     private final History history;
     private final boolean reusable;
@@ -59,7 +62,7 @@ public final class TakerProcess implements AutoCloseable {
         try {
             // The URI may contain a password, and program arguments are visible to all users.
             taker.send("open " + uri);
-            taker.expect("ready", RESPONSE_TIMEOUT);
+            taker.expect("ready", START_TIMEOUT);
             open = true;
             return taker;
         } finally {

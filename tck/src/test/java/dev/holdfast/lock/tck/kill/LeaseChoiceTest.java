@@ -1,6 +1,7 @@
 package dev.holdfast.lock.tck.kill;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchIllegalStateException;
 
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.spi.AcquireAttempt;
@@ -17,6 +18,8 @@ import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.internal.runner.LeaseChoice;
+import dev.holdfast.lock.tck.process.History;
+import dev.holdfast.lock.tck.process.TakerProcess;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -103,6 +106,30 @@ class LeaseChoiceTest {
         Report report = run(new Delayed(SLOW, Duration.ofMillis(1400)), RENEWAL);
         assertThat(ConsoleSummary.of(report)).contains(RENEWAL + " was repeated with a lease of 4000 ms");
         assertThat(report.count(CheckResult.Outcome.PASSED)).isOne();
+    }
+
+    @Test
+    void checkWhoseChildProcessIsLateIsRepeatedButNotOneWhoseChildHasDied() throws Exception {
+        try (TakerProcess child = TakerProcess.start("P", "memory:", new History())) {
+            assertThat(summaryAfter(catchIllegalStateException(() -> child.answer(Duration.ZERO))))
+                    .contains("was repeated", "Timed out: ")
+                    .doesNotContain("the rules do not allow");
+            child.kill();
+            assertThat(summaryAfter(catchIllegalStateException(() -> child.answer(Duration.ofSeconds(30)))))
+                    .contains("its output has ended")
+                    .doesNotContain("was repeated");
+        }
+    }
+
+    /** Runs a check that the exception ends. Child processes need real time, so a hook throws it in their place. */
+    private String summaryAfter(RuntimeException failure) {
+        Harness harness = new WithoutLease(new Delayed(SLOW, Duration.ZERO)) {
+            @Override
+            public void revoke(String name) {
+                throw failure;
+            }
+        };
+        return ConsoleSummary.of(run(harness, "N4_firstRefusalEndsRenewal"));
     }
 
     @Test

@@ -19,6 +19,7 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.fixture.Violation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -359,7 +360,10 @@ public interface RenewalChecks {
                 Lease held = entry.getKey();
                 Lease other = next.get(held.name());
                 if (other == null) {
-                    assertTrue(held.isHeld(), "A lost the lock, but B did not get it despite polling: %s", held);
+                    if (!held.isHeld()) {
+                        // After a stall, the server may have applied a renewal whose response came too late for A.
+                        throw Violation.timeout("A lost the lock, but B did not get it despite polling: %s", held);
+                    }
                 } else {
                     assertNotTakenAway(ctx, other, "B lost its lease when A's renewals came late");
                     ctx.timing()

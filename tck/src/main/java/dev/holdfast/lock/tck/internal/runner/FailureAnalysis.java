@@ -36,6 +36,9 @@ public final class FailureAnalysis {
     /** A child process reports an exception as a line of text, which the check quotes. */
     private static final String UNAVAILABLE_IN_CHILD = "error " + LockUnavailableException.class.getName();
 
+    /** The message for a child process that is alive but late. */
+    private static final Pattern LATE_CHILD = Pattern.compile("process \\S+ sent no response within \\S+");
+
     private FailureAnalysis() {}
 
     /** Returns the result of a failed check, whose failure is null if only its history shows a violation. */
@@ -134,6 +137,7 @@ public final class FailureAnalysis {
                 .orElse(failure instanceof LockUnavailableException
                         || failure instanceof LockTimeoutException
                         || isUnavailableInChild(failure)
+                        || LATE_CHILD.matcher(String.valueOf(failure.getMessage())).matches()
                         || unexplainedExpiry);
     }
 
