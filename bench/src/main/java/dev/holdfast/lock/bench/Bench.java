@@ -147,7 +147,7 @@ public final class Bench {
                 LoadRun run = new LoadRun(workload, "bench-" + runs++);
                 Map<Metric, Double> metrics =
                         run.measure(deployment.clients(peer, workload), deployment.stats(), length);
-                results.addViolations(run.violations());
+                results.addViolations(peer, run.violations());
                 return metrics;
             });
             deployment.disconnect();

@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -26,29 +27,31 @@ public final class CrashRecovery {
     private record Waiter(Peer peer, AtomicLong grantedAt) {}
 
     static void measure(List<Deployment> deployments, Results results) throws Exception {
+        // Some peers never renew, so slow steps must not come between the holder's grants and its kill.
+        Map<Peer.Client, Peer> clients = new LinkedHashMap<>();
+        for (Deployment deployment : deployments) {
+            for (Peer peer : deployment.suite().killedHolders()) {
+                clients.put(deployment.openClient(peer), peer);
+            }
+        }
         Process holder = ChildJvm.start(
                 CrashRecovery.class, deployments.stream().map(Deployment::uri).toList(), "-XX:TieredStopAtLevel=1");
-        List<Peer.Client> clients = new ArrayList<>();
         try (BufferedReader output = holder.inputReader(StandardCharsets.UTF_8)) {
             if (!READY.equals(output.readLine())) {
                 throw new IllegalStateException("The child process failed to acquire its locks");
             }
             List<Waiter> waiters = new ArrayList<>();
             List<CompletableFuture<Void>> threads = new ArrayList<>();
-            for (Deployment deployment : deployments) {
-                for (Peer peer : deployment.suite().killedHolders()) {
-                    Peer.Client client = deployment.openClient(peer);
-                    clients.add(client);
-                    for (int i = 0; i < LOCKS; i++) {
-                        String name = lockName(i);
-                        Waiter waiter = new Waiter(peer, new AtomicLong());
-                        waiters.add(waiter);
-                        threads.add(Threads.start(false, () -> {
-                            try (AutoCloseable lock = client.lock(name)) {
-                                waiter.grantedAt.set(System.nanoTime());
-                            }
-                        }));
-                    }
+            for (Map.Entry<Peer.Client, Peer> client : clients.entrySet()) {
+                for (int i = 0; i < LOCKS; i++) {
+                    String name = lockName(i);
+                    Waiter waiter = new Waiter(client.getValue(), new AtomicLong());
+                    waiters.add(waiter);
+                    threads.add(Threads.start(false, () -> {
+                        try (AutoCloseable lock = client.getKey().lock(name)) {
+                            waiter.grantedAt.set(System.nanoTime());
+                        }
+                    }));
                 }
             }
             // Gives the waiters time to queue. A grant before the kill counts as a violation.
@@ -58,12 +61,12 @@ public final class CrashRecovery {
             Threads.join(threads);
             for (Waiter waiter : waiters) {
                 long blocked = waiter.grantedAt.get() - killedAt;
-                results.addViolations(blocked < 0 ? 1 : 0);
+                results.addViolations(waiter.peer, blocked < 0 ? 1 : 0);
                 results.add(waiter.peer, null, Map.of(Metric.RECOVERY, blocked / 1e9));
             }
         } finally {
             holder.destroyForcibly();
-            for (Peer.Client client : clients) {
+            for (Peer.Client client : clients.keySet()) {
                 client.close();
             }
         }
@@ -81,6 +84,9 @@ public final class CrashRecovery {
             for (Peer peer : Suite.named(servers.scheme()).orElseThrow().killedHolders()) {
                 clients.add(peer.opener().open(servers));
             }
+        }
+        for (Peer.Client client : clients) {
+            client.lock("warm-up").close();
         }
         List<AutoCloseable> leases = new ArrayList<>();
         for (int i = 0; i < LOCKS; i++) {

@@ -37,7 +37,10 @@ final class Results {
     }
 
     /** Records how often a lock or semaphore had conflicting holders. */
-    void addViolations(int count) {
+    void addViolations(Peer peer, int count) {
+        if (count > 0) {
+            System.err.println("        exclusion violations of " + peer.name() + ": " + count);
+        }
         violations += count;
     }
 
