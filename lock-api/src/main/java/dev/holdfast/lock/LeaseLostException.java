@@ -30,7 +30,7 @@ public final class LeaseLostException extends LockException {
         return committed;
     }
 
-    /** Returns an exception for the same loss whose {@link #isCommitted()} is true. */
+    /** For integrations only: returns an exception for the same loss whose {@link #isCommitted()} is true. */
     public LeaseLostException asCommitted() {
         return committed ? this : new LeaseLostException(this);
     }

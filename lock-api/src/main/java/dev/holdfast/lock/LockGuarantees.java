@@ -92,12 +92,15 @@ public final class LockGuarantees {
         return value;
     }
 
-    /** Returns a builder with no dimension set. {@link Builder#build()} requires all except {@code sharedLocks}. */
+    /**
+     * For providers only: returns a builder with no dimension set. {@link Builder#build()} requires all except
+     * {@code sharedLocks}.
+     */
     public static Builder builder() {
         return new Builder();
     }
 
-    /** Returns a builder initialised with these guarantees. */
+    /** For providers only: returns a builder initialised with these guarantees. */
     public Builder toBuilder() {
         Builder b = new Builder();
         b.scope = scope;
@@ -277,7 +280,7 @@ public final class LockGuarantees {
                         needs);
     }
 
-    /** Builds {@link LockGuarantees}. This class is not thread-safe. */
+    /** For providers only: builds {@link LockGuarantees}. This class is not thread-safe. */
     public static final class Builder {
         private @Nullable Scope scope;
         private @Nullable Set<Fault> exclusion;

@@ -90,7 +90,7 @@ public final class LockOptions {
     public static final Option<String> LABEL =
             Option.of("label", "", text -> text.isEmpty() ? "" : Labels.resolve(text));
 
-    /** The options that every backend has. */
+    /** For providers only: the options that every backend has. */
     public static final List<Option<?>> COMMON =
             List.of(NAMESPACE, OPERATION_TIMEOUT, CLOSE_TIMEOUT, REQUIRE, LAZY_CONNECT, LABEL);
 
@@ -201,9 +201,10 @@ public final class LockOptions {
     }
 
     /**
-     * Reads a URI such as {@code //:secret1@a,user:secret2@b,c} as hosts that each have their own credentials, or none.
-     * {@link #parse} reads everything before the last {@code @} as one user and password, because a password may contain
-     * commas. A provider calls this method in {@code normalize} if that reading leaves a list of hosts that it refuses.
+     * For providers only: reads a URI such as {@code //:secret1@a,user:secret2@b,c} as hosts that each have their own
+     * credentials, or none. {@link #parse} reads everything before the last {@code @} as one user and password, because
+     * a password may contain commas. A provider calls this method in {@code normalize} if that reading leaves a list of
+     * hosts that it refuses.
      *
      * @return these options if the URI has no such reading
      */
@@ -222,8 +223,8 @@ public final class LockOptions {
     }
 
     /**
-     * Returns the unparsed value of an option, for use in a provider's {@code normalize}. The name is compared without
-     * regard to letter case, hyphens and underscores.
+     * For providers only: returns the unparsed value of an option, for use in {@code normalize}. The name is compared
+     * without regard to letter case, hyphens and underscores.
      *
      * @throws LockConfigurationException if the option is given in several spellings
      */
@@ -247,7 +248,7 @@ public final class LockOptions {
                 .toList();
     }
 
-    /** Formats an address as in a URI, {@code host:port} or {@code [::1]:port}. Port 0 is omitted. */
+    /** For providers only: formats an address as {@code host:port} or {@code [::1]:port}. Port 0 is omitted. */
     public static String show(InetSocketAddress server) {
         String host = server.getHostString();
         return (host.indexOf(':') >= 0 ? "[" + host + "]" : host)
@@ -259,7 +260,7 @@ public final class LockOptions {
         return path;
     }
 
-    /** Returns a reader for a provider that supports these options besides the {@linkplain #COMMON common ones}. */
+    /** For providers only: returns a reader for these options and the {@linkplain #COMMON common ones}. */
     public Reader reader(List<Option<?>> known) {
         return new Reader(known);
     }
@@ -300,7 +301,8 @@ public final class LockOptions {
     }
 
     /**
-     * Reads typed values and collects every problem, so that all are reported together. Unknown options are problems.
+     * For providers only: reads typed values and collects every problem, so that all are reported together. Unknown
+     * options are problems.
      *
      * <pre>{@code
      * var in = options.reader(OPTIONS);
@@ -530,8 +532,8 @@ public final class LockOptions {
         }
 
         /**
-         * Permits colons in the {@link #NAMESPACE}. A provider calls this method in {@code normalize} if such
-         * namespaces cannot collide with others in its storage layout.
+         * For providers only: permits colons in the {@link #NAMESPACE}. A provider calls this method in
+         * {@code normalize} if such namespaces cannot collide with others in its storage layout.
          */
         public Builder allowColonsInNamespace() {
             colonsInNamespace = true;

@@ -14,7 +14,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * A typed option of {@link LockOptions}, with its name in a URI, its parser and its default value.
+ * For providers only: a typed option of {@link LockOptions}, with its name in a URI, its parser and its default value.
+ * An application sets an option by its name, in the URI or with {@link LockOptions.Builder#option}.
  *
  * @param <T> the type of its value
  */

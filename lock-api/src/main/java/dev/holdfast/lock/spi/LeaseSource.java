@@ -11,8 +11,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * The state behind a {@link Lease}. Test tools implement this interface to present another library's lock as a lease;
- * providers do not. Implementations must be thread-safe, and only {@link #release()} may block.
+ * For test tools only: the state behind a {@link Lease}. A tool implements this interface to present another library's
+ * lock as a lease. Implementations must be thread-safe, and only {@link #release()} may block.
  *
  * @see Lease#of
  */

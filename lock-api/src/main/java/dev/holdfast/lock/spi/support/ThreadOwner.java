@@ -3,8 +3,9 @@ package dev.holdfast.lock.spi.support;
 import dev.holdfast.lock.LockRequest;
 
 /**
- * An {@linkplain LockRequest#owner owner} that acts for a thread during part of its hold. A framework uses it for a call
- * whose work can outlast the thread's part, so that only code inside or around the call shares the lock.
+ * For integrations only: an {@linkplain LockRequest#owner owner} that acts for a thread during part of its hold. The
+ * Spring Boot starter uses it for a call whose work can outlast the thread's part, so that only code inside or around
+ * the call shares the lock.
  */
 @FunctionalInterface
 public interface ThreadOwner {
