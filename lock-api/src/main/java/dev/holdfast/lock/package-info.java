@@ -1,6 +1,6 @@
 /**
- * The lock API for applications. {@link LockProviders} opens a {@link LockClient}, which takes a {@link LockRequest}
- * and returns a {@link Lease}.
+ * For applications: the lock API. {@link LockProviders} opens a {@link LockClient}, which takes a {@link LockRequest}
+ * and returns a {@link Lease}. The <a href="{@docRoot}/index.html">overview</a> groups the other types by task.
  */
 @NullMarked
 package dev.holdfast.lock;

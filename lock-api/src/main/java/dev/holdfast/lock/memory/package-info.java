@@ -1,4 +1,7 @@
-/** The reference backend: in-process locks on real or virtual time, with a simulated server for fault injection. */
+/**
+ * For tests: the reference backend, with in-process locks on real or virtual time and a simulated server for fault
+ * injection.
+ */
 @NullMarked
 package dev.holdfast.lock.memory;
 

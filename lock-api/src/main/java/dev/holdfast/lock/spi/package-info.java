@@ -1,6 +1,6 @@
 /**
- * The service provider interface that lock backends implement. A backend only talks to its servers; behaviour that must
- * be the same on every backend is in {@code LockClient}.
+ * For providers: the service provider interface (SPI) that lock backends implement. Start with {@link LockProvider}. A
+ * backend only talks to its servers; behaviour that must be the same on every backend is in {@code LockClient}.
  */
 @NullMarked
 package dev.holdfast.lock.spi;

@@ -1,4 +1,8 @@
-/** Utilities for provider authors: opening a backend, hashing names, backoff and deadline arithmetic. */
+/**
+ * For providers: a base class for backends, and optional utilities. {@link PollingBackend} builds a backend from four
+ * blocking operations. The utilities open and probe a backend, batch and limit its requests, supply credentials, hash
+ * names, compute delays and deadlines, and keep virtual threads from delaying renewals.
+ */
 @NullMarked
 package dev.holdfast.lock.spi.support;
 
