@@ -14,13 +14,33 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * A held lock, valid until it is released or lost. Close the lease to release the lock. This class is thread-safe, and
- * any thread may release the lock.
+ * A held lock, valid until it is released or lost.
+ *
+ * <pre>{@code
+ * try (Lease lease = locks.acquire(LockRequest.of("sku:42"))) {   // renewed in the background until closed
+ *     // UPDATE inventory SET stock = ?, last_token = ? WHERE sku = ? AND last_token <= ?
+ *     repository.updateStock(sku, n, lease.token());
+ * }
+ * }</pre>
+ *
+ * <p>Close the lease to release the lock, and do so only after your transaction has committed. Closing does not throw
+ * if the lease was lost; {@link #ensureHeld()} does. This class is thread-safe, and any thread may release the lock.
  *
  * <p><b>Validity.</b> The lease is valid from the grant until {@link #remaining()} is zero, and each confirmed renewal
  * extends it. During that time no conflicting owner is granted the lock, under the faults that
- * {@link LockGuarantees#exclusion()} lists. A lease cannot stop a paused holder from writing late: pass {@link #token()}
- * to the resource, and have the resource reject older tokens.
+ * {@link LockGuarantees#exclusion()} lists.
+ *
+ * <p><b>Fencing.</b> A lease cannot stop a paused holder from writing late, so the resource must reject that write.
+ * For SQL transactions, use {@code TransactionFence} from {@code holdfast-jdbc}, which works with every backend.
+ * Otherwise have the resource check the {@linkplain #token() fencing token} in the same atomic step as each write.
+ * {@code JdbcTokenGuard} does that for the rows of a table. To do it by hand, as in the example:
+ *
+ * <ol>
+ *   <li>Add the column {@code last_token BIGINT NOT NULL DEFAULT 0}, and bind the token to both of its parameters.
+ *   <li>If the write depends on a read, first update only {@code last_token} with the same condition, and then read.
+ *       Otherwise an earlier holder can still write between your read and your write.
+ *   <li>If an update matches no row, a later holder has used the row, so roll back.
+ * </ol>
  *
  * <p><b>Close the lease, or listen for its loss.</b> A renewed lease that has no {@linkplain #onLost loss listener} and is
  * garbage-collected without a release is logged, and its lock is released within a third of the lease. A local variable
@@ -33,7 +53,7 @@ public final class Lease implements AutoCloseable {
         this.handle = handle;
     }
 
-    /** Returns a lease that no client has granted, for test tools. The source alone determines its behaviour. */
+    /** For test tools only: returns a lease that no client has granted. The source alone determines its behaviour. */
     public static Lease of(LeaseSource source) {
         return new Lease(Objects.requireNonNull(source, "source"));
     }

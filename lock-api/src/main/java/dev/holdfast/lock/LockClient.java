@@ -20,8 +20,23 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acquires distributed locks on one backend. Open a client with {@link LockProviders} and keep it for the life of the
- * process. This class is thread-safe.
+ * Acquires distributed locks on one backend.
+ *
+ * <pre>{@code
+ * LockClient locks = LockProviders.open("redis://localhost:6379");
+ *
+ * // Waits for up to 10 s, runs the body, and releases the lock.
+ * locks.run(LockRequest.of("sku:42"), lease -> repository.updateStock(sku, n, lease.token()));
+ *
+ * // Does not wait, and skips the body if the lock is busy.
+ * boolean ran = locks.tryRun(LockRequest.of("report"), lease -> report());
+ * }</pre>
+ *
+ * <p>Keep the client for the life of the process, and close it at shutdown. This class is thread-safe.
+ *
+ * <p>Prefer {@link #run} and {@link #call}, which release the lock and throw if it was lost. {@link #acquire} leaves
+ * both tasks to you. {@link #tryRun} shows a scheduled job that runs once per tick. A holder can lose its lock without
+ * noticing, so protect your writes as {@link Lease} describes.
  *
  * <p><b>Waiting.</b> A call that does not get the lock ends no earlier than its wait limit and at most 250 ms later,
  * even if the servers hang. With a limit below 200 ms, including zero, its first request may take up to the
@@ -203,6 +218,29 @@ public final class LockClient implements AutoCloseable {
 
     /**
      * Runs a body like {@link #run}, unless the lock is busy. Like {@link #tryAcquire}, it does not wait by default.
+     *
+     * <p><b>A scheduled job.</b> To run a job once per tick, let the scheduler of every instance run this code, here
+     * on the hour:
+     *
+     * <pre>{@code
+     * LockRequest hourly = LockRequest.of("hourly-report")
+     *         .holdAtLeast(Duration.ofSeconds(20))   // longer than an instance can be late
+     *         .maxHold(Duration.ofMinutes(50));      // longer than the slowest run
+     *
+     * locks.tryRun(hourly, lease -> report());
+     * }</pre>
+     *
+     * <p>The first instance runs the job, and the others skip the tick. {@link LockRequest#holdAtLeast holdAtLeast}
+     * keeps a late instance from repeating a quick run, and {@link LockRequest#maxHold maxHold} frees the lock if the
+     * job hangs. Keep both durations below the interval.
+     *
+     * <ul>
+     *   <li>Schedule by the wall clock, as cron does. Intervals that count from each instance's start do not tick
+     *       together.
+     *   <li>Catch exceptions, because a {@code ScheduledExecutorService} stops repeating a task that throws.
+     *   <li>The lock does not record ticks, and {@code maxHold} does not stop the job. A failed tick is not repeated,
+     *       a tick can run twice if the lock ends early, and a slow run can overlap the next one.
+     * </ul>
      *
      * @return whether the body ran
      * @throws LeaseLostException if the body completed normally but the lease was lost while it ran

@@ -8,8 +8,27 @@ import java.util.List;
 import java.util.ServiceLoader;
 
 /**
- * Finds providers and opens clients. Providers are discovered with {@link ServiceLoader}, first through the thread's
- * context class loader and then through this library's, so replacing the provider jar replaces the backend.
+ * Opens a {@link LockClient} for a backend's URI.
+ *
+ * <pre>{@code
+ * try (LockClient locks = LockProviders.open("redis://localhost:6379?namespace=shop")) {
+ *     locks.run(LockRequest.of("nightly-report"), lease -> report());
+ * }
+ * }</pre>
+ *
+ * <p>An application opens one client at startup, shares it between threads, and closes it at shutdown. All instances
+ * that must exclude each other need the same servers and {@linkplain LockOptions#NAMESPACE namespace}. Tests can use
+ * the URI {@code memory:}, which needs no server. {@link LockOptions} describes the syntax of URIs.
+ *
+ * <p>Pass {@linkplain Require requirements} to refuse servers that guarantee too little:
+ *
+ * <pre>{@code
+ * LockClient locks = LockProviders.open(uri, Require.correctness());   // throws if fencing tokens could fall
+ * }</pre>
+ *
+ * <p>The URI's scheme selects a provider, whose jar must be on the class path, such as
+ * {@code holdfast-provider-redis-single} for {@code redis}. Providers are discovered with {@link ServiceLoader}, first
+ * through the thread's context class loader and then through this library's.
  */
 public final class LockProviders {
     /** The system property with the backend URI for {@link #open(Require...)}. */

@@ -9,8 +9,22 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Describes which lock to acquire, how long to wait for it, and how to hold it. Requests are immutable and reusable;
- * each method returns a modified copy. Invalid values are rejected here, before any server is called.
+ * Describes which lock to acquire, how long to wait for it, and how to hold it.
+ *
+ * <pre>{@code
+ * LockRequest request = LockRequest.of("sku:" + sku)
+ *         .waitUpTo(Duration.ofSeconds(5))   // then run() throws LockTimeoutException
+ *         .lease(Duration.ofSeconds(15))     // renewed; a dead holder blocks others for about this long
+ *         .reentrant();                      // this thread may acquire the lock again
+ *
+ * locks.run(request, lease -> repository.updateStock(sku, n, lease.token()));
+ * }</pre>
+ *
+ * <p>Only the name is required. A request is not {@linkplain #reentrant() reentrant} by default, so a nested request
+ * for the same lock waits like any other caller.
+ *
+ * <p>Requests are immutable and reusable; each method returns a modified copy. Invalid values are rejected here, before
+ * any server is called.
  */
 public final class LockRequest {
     /** The longest lease that can be requested. */
@@ -93,9 +107,9 @@ public final class LockRequest {
 
     /**
      * Sets the minimum hold time: the lock stays taken for this long after the grant, even if it is released earlier.
-     * Use it for short jobs that several machines start at the same time by slightly different clocks. An early release
-     * returns {@link ReleaseOutcome#DEFERRED} at once. No caller gets the lock before the time has passed, including
-     * other callers of this client.
+     * Use it for a {@linkplain LockClient#tryRun scheduled job} that several machines start by slightly different
+     * clocks. An early release returns {@link ReleaseOutcome#DEFERRED} at once. No caller gets the lock before the time
+     * has passed, including other callers of this client.
      *
      * <p><b>If the client closes earlier</b>, it leaves the rest of that time to the server. If the process exits instead,
      * or the backend cannot set the lock's expiry, a server that expires leases ({@link HoldModel#LEASE}) keeps the lock

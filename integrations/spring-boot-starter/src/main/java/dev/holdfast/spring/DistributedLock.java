@@ -9,22 +9,63 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Runs a bean method under a distributed lock. {@link CurrentLock} gives the method its lease and fencing token.
+ * Runs a bean method under a distributed lock.
  *
- * <p>The lock is acquired before the method's transaction begins. It is released when the method has returned, the
- * transactions that it ran in have completed, and any returned {@code CompletionStage} has completed. If a loss is
- * found before a commit, the transaction rolls back and the call throws {@link LeaseLostException}. If it is found
- * later, even by the release, the exception has {@link LeaseLostException#isCommitted()} set. Nested annotated calls are
- * reentrant. A synchronous method also shares its lock with its thread's {@code reentrant()} requests and {@code asLock}
- * views. As with {@code @Transactional}, calls on {@code this} bypass the annotation.
+ * <pre>{@code
+ * @Transactional
+ * @DistributedLock(name = "'sku:' + #sku", fenced = true)
+ * public void sell(int sku) {
+ *     int stock = jdbc.queryForObject("SELECT stock FROM inventory WHERE sku = ?", Integer.class, sku);
+ *     jdbc.update("UPDATE inventory SET stock = ? WHERE sku = ?", stock - 1, sku);
+ * }
+ * }</pre>
  *
- * <p>A method that returns a {@code Mono} or {@code Flux} acquires the lock for each subscription, and a Kotlin
- * suspending function for each call, without blocking a thread. The lock is held until the work ends or is cancelled.
- * A lost lease cancels the work, which then fails with {@link LeaseLostException}.
+ * <p>A call of {@code sell(42)} acquires the lock {@code sku:42}, runs the transaction, and releases the lock after the
+ * commit. If the lock stays busy for 10 s, the call throws {@link dev.holdfast.lock.LockTimeoutException}. With
+ * {@link #fenced}, which needs one table, the database rejects the commit of a holder that another has overtaken.
+ * {@link CurrentLock} gives the method its lease and fencing token.
  *
- * <p>Several annotations on a method, direct or composed, acquire all their locks together. They must agree on
- * {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest {@link #waitUpTo} that
- * is set applies. A composed annotation on a class is refused.
+ * <p><b>Setup.</b> Add {@code holdfast-spring-boot-starter} and one provider to your build, and name the lock server in
+ * a property, such as {@code holdfast.uri=redis://localhost:6379}. Tests can use {@code holdfast.uri=memory:}. As with
+ * {@code @Transactional}, calls on {@code this} bypass the annotation.
+ *
+ * <p><b>A scheduled job.</b> With {@code @EnableScheduling}, this job runs on one instance per tick:
+ *
+ * <pre>{@code
+ * @Scheduled(cron = "0 0 * * * *", zone = "UTC")
+ * @DistributedLock(name = "hourly-report", skipIfBusy = true, holdAtLeast = "20s", maxHold = "50m")
+ * public void sendReport() {
+ *     report();
+ * }
+ * }</pre>
+ *
+ * <p>The job needs all three attributes: {@link #skipIfBusy} makes the other instances skip the tick,
+ * {@link #holdAtLeast} keeps a late instance from repeating it, and {@link #maxHold} frees the lock if the job hangs.
+ * Keep both durations below the interval. Use {@code cron}, because {@code fixedRate} and {@code fixedDelay} count from
+ * each instance's start. The lock does not record ticks, so a failed tick is not repeated, and a tick can run twice if
+ * the lock ends early.
+ *
+ * <p><b>Read under the lock.</b> Saving a JPA entity that was loaded before the lock overwrites other holders' updates,
+ * even with {@code fenced}. Set {@code spring.jpa.open-in-view=false}, call the method outside a transaction, and pass
+ * it IDs instead of entities. A caller's transaction at {@code REPEATABLE READ}, MySQL's default, can also show the
+ * method data from before the lock.
+ *
+ * <p><b>Transactions.</b> The lock is acquired before the method's transaction begins. It is released when the method
+ * has returned, the transactions that it ran in have completed, and any returned {@code CompletionStage} has completed.
+ * If a loss is found before a commit, the transaction rolls back and the call throws {@link LeaseLostException}. If it
+ * is found later, even by the release, the exception has {@link LeaseLostException#isCommitted()} set, and a retry
+ * would repeat the work.
+ *
+ * <p><b>Nested calls.</b> Nested annotated calls are reentrant. A synchronous method also shares its lock with its
+ * thread's {@code reentrant()} requests and {@code asLock} views.
+ *
+ * <p><b>Reactor and Kotlin.</b> A method that returns a {@code Mono} or {@code Flux} acquires the lock for each
+ * subscription, and a suspending function for each call, without blocking a thread. The lock is held until the work
+ * ends or is cancelled. A lost lease cancels the work, which then fails with {@link LeaseLostException}.
+ *
+ * <p><b>Several locks.</b> Several annotations on a method, direct or composed, acquire all their locks together. They
+ * must agree on {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest
+ * {@link #waitUpTo} that is set applies. A composed annotation on a class is refused.
  *
  * <p>Durations are written as in URIs, such as {@code 500ms}, {@code 1m30s} or {@code PT5S}. All text attributes accept
  * {@code ${…}} placeholders.
@@ -37,20 +78,32 @@ public @interface DistributedLock {
     /**
      * The lock name. Text with {@code #}, {@code '} or {@code (} is a SpEL expression over the method's arguments and
      * the application's beans, such as {@code "'sku:' + #sku"} or {@code "@keys.of(#order)"}; any other text is the name
-     * itself. Several names, or an expression that returns a collection, acquire all locks or none.
+     * itself. Several names, or an expression that returns a collection, acquire all locks or none. Write {@code #p0}
+     * for the first argument if you compile without {@code -parameters}.
      */
     String[] name();
 
     /**
      * Whether the database rejects this call's commits once another fenced call for the lock has started, even if the
      * lock servers have granted the lock twice. The rejected call rolls back and throws {@link LeaseLostException}.
+     * <b>Set this attribute on every method that writes under the lock</b>: a holder without it is not rejected, and
+     * rejects no one.
      *
      * <p>The fence covers the read-write JDBC and JPA transactions of the method's thread, on the database of its
-     * transaction manager, which needs the table {@code holdfast_fence}. The method must be blocking, and cannot have
-     * {@link #shared} or {@link #permits}.
+     * transaction manager. It does not cover auto-commit writes, so the method needs {@code @Transactional} or a
+     * transaction inside it. The method must be blocking, and cannot have {@link #shared} or {@link #permits}.
      *
-     * <p>With {@code holdfast.fence.loss-after-commit=log}, a call whose read-write transactions were all verified returns
-     * normally even if it has lost its lock.
+     * <p>The database must be PostgreSQL, MySQL, MariaDB or H2, and needs this table. Create it in a migration, or set
+     * {@code holdfast.fence.initialize-schema=always}.
+     *
+     * <pre>
+     * CREATE TABLE IF NOT EXISTS holdfast_fence (
+     *     lock_key VARCHAR(64) NOT NULL PRIMARY KEY, claim_id VARCHAR(100) NOT NULL);
+     * </pre>
+     *
+     * <p>By default, a call that has lost its lock throws even if the database has verified and committed its work; see
+     * {@link LeaseLostException#isCommitted()}. With {@code holdfast.fence.loss-after-commit=log}, a call whose
+     * read-write transactions were all verified returns normally instead.
      */
     boolean fenced() default false;
 
@@ -60,10 +113,17 @@ public @interface DistributedLock {
     /** The lease, which is renewed while the lock is held. The default is 30 s. */
     String lease() default "";
 
-    /** How long the lock stays taken after the grant, even if the method returns earlier. */
+    /**
+     * How long the lock stays taken after the grant, even if the method returns earlier. For a scheduled job, choose a
+     * time that is longer than an instance can be late. Another job can also make an instance late, because Spring
+     * Boot's scheduler has one thread by default.
+     */
     String holdAtLeast() default "";
 
-    /** After how long the lease is lost, even if the method is still running. */
+    /**
+     * After how long the lease is lost, even if the method is still running. The method is not stopped, so choose a
+     * time that is longer than its slowest run.
+     */
     String maxHold() default "";
 
     /**

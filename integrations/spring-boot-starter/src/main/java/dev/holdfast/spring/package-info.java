@@ -1,5 +1,6 @@
 /**
- * Spring Boot auto-configuration and the {@link dev.holdfast.spring.DistributedLock} annotation.
+ * The Spring Boot starter. An application needs two of its types: {@link DistributedLock} runs a method under a lock,
+ * and {@link CurrentLock} gives that method its lease. The starter also provides a {@code LockClient} bean.
  *
  * <p>The implementation is in the packages under {@code internal}, which are not API. Each of them uses only packages
  * that follow it in this list, and nothing from this package except the annotation.

@@ -29,22 +29,37 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.jdbc.support.JdbcUtils;
 
 /**
- * Protects the rows of a table in any JDBC database with fencing tokens. A row accepts a write only with a token higher
- * than its last one, or with the same token from the same acquisition. The check is part of the update's {@code WHERE}
- * clause, so it is atomic with the change and belongs to the same transaction.
- *
- * <p>If a write depends on a read, {@linkplain #claim claim} the row first. Earlier holders are rejected from then on,
- * so none of them can write between the read and the write.
+ * Protects the rows of a table in any JDBC database with fencing tokens.
  *
  * <pre>{@code
+ * JdbcTokenGuard inventory = JdbcTokenGuard.on(dataSource, "inventory", "sku");
+ *
+ * try (Lease lease = locks.acquire(LockRequest.of("sku:42"))) {
+ *     inventory.claim(lease, 42);                            // the row now rejects earlier holders
+ *     int stock = stock(42);
+ *     inventory.update(lease, 42, "stock = ?", stock - 1);   // throws StaleTokenException if overtaken
+ * }
+ * }</pre>
+ *
+ * <p>The table needs two more columns:
+ *
+ * <pre>
  * ALTER TABLE inventory ADD last_token BIGINT;
  * ALTER TABLE inventory ADD last_lease VARCHAR(64);
+ * </pre>
  *
- * JdbcTokenGuard inventory = JdbcTokenGuard.on(dataSource, "inventory", "sku");
- * inventory.claim(lease, 42);
- * int stock = stock(42);
- * inventory.update(lease, 42, "stock = ?", stock - 1);
- * }</pre>
+ * <p>A row accepts a write only with a token higher than its last one, or with the same token from the same
+ * acquisition. The check is part of the update's {@code WHERE} clause, so it is atomic with the change and belongs to
+ * the same transaction.
+ *
+ * <ul>
+ *   <li><b>If a write depends on a read, {@linkplain #claim claim} the row first.</b> Earlier holders are rejected from
+ *       then on, so none of them can write between the read and the write.
+ *   <li><b>Guard every write to a row, always under the same lock.</b> Tokens of different locks are not comparable.
+ *   <li><b>The backend needs {@linkplain Lease#token() rising tokens}.</b> Redlock has none, so use a
+ *       {@link TransactionFence} there. If tokens fall, as after a restore, rows reject every holder until you
+ *       {@linkplain dev.holdfast.lock.LockClient#raiseTokensAbove raise the tokens}.
+ * </ul>
  *
  * <p>Table and column names are written without quotes, and may be reserved words. Instances are thread-safe, unless
  * they were created for a single connection. Calls block as long as the database does.

@@ -25,10 +25,30 @@ import org.springframework.dao.DataAccessException;
  *         TransactionFence fence = TransactionFence.claim(locks, lease, dataSource, Duration.ofSeconds(10));
  *         Connection connection = dataSource.getConnection()) {
  *     connection.setAutoCommit(false);
- *     sell(connection, 42);
- *     fence.commit(connection);
+ *     try {
+ *         sell(connection, 42);       // reads and writes on this connection
+ *         fence.commit(connection);   // throws LeaseLostException if another holder has started
+ *     } catch (SQLException | RuntimeException e) {
+ *         connection.rollback();
+ *         throw e;
+ *     }
  * }
  * }</pre>
+ *
+ * <p>The database needs one table, in the default schema of the connections. Call {@link #createTable}, or put this
+ * statement into a migration:
+ *
+ * <pre>
+ * CREATE TABLE IF NOT EXISTS holdfast_fence (
+ *     lock_key VARCHAR(64) NOT NULL PRIMARY KEY, claim_id VARCHAR(100) NOT NULL);
+ * </pre>
+ *
+ * <ul>
+ *   <li><b>Fence every writer of the lock.</b> A holder without a fence is not rejected, and rejects no one.
+ *   <li><b>Claim before the first read.</b> The fence does not refresh a snapshot or a cache from before the claim, and
+ *       does not check reads from a replica.
+ *   <li><b>Commit through the fence.</b> It does not cover other commits, auto-commit writes or other resources.
+ * </ul>
  *
  * <p>A holder writes its owner ID, the claim, into the lock's row of {@code holdfast_fence} before it reads anything. Each of its
  * transactions locks that row just before the commit, provided that the claim is still there. Another holder's claim
@@ -94,6 +114,9 @@ public final class TransactionFence implements AutoCloseable {
     /**
      * Claims like {@link #claim}, but inside a transaction that is already open. The fence then protects only that
      * transaction, and other claims wait until it ends. Roll the transaction back if this method throws.
+     *
+     * <p><b>Above {@code READ COMMITTED}, such a transaction can lose updates</b>, because its snapshot can predate the
+     * previous holder's commit. MySQL's default is {@code REPEATABLE READ}.
      */
     public static TransactionFence claimInTransaction(
             LockClient locks, Lease lease, Connection transaction, Duration wait) {
@@ -124,6 +147,8 @@ public final class TransactionFence implements AutoCloseable {
     /**
      * {@linkplain #verify Verifies} the claim and commits the transaction. If a later transaction is rejected, its
      * exception has {@link LeaseLostException#isCommitted()} set.
+     *
+     * @throws LeaseLostException if the lease is not held or another holder has claimed; the transaction is rolled back
      */
     public void commit(Connection transaction) {
         verify(transaction);

@@ -9,7 +9,43 @@ import dev.holdfast.lock.Option;
 import java.util.List;
 
 /**
- * Opens backends for one URI scheme. Implementations must be immutable and thread-safe.
+ * Opens backends for one URI scheme. Implement this interface to keep locks in another store.
+ *
+ * <pre>{@code
+ * public final class MyLockProvider implements LockProvider {
+ *     @Override
+ *     public int spiLevel() {
+ *         return SPI_LEVEL;
+ *     }
+ *
+ *     @Override
+ *     public String scheme() {
+ *         return "my";   // selected by LockProviders.open("my://localhost:4000")
+ *     }
+ *
+ *     @Override
+ *     public LockGuarantees declared() {
+ *         return MyBackend.GUARANTEES;   // from LockGuarantees.builder(); the TCK tests each claim
+ *     }
+ *
+ *     @Override
+ *     public List<Option<?>> options() {
+ *         return List.of();
+ *     }
+ *
+ *     @Override
+ *     public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
+ *         LockOptions.Reader reader = options.reader(options());
+ *         LockOptions.COMMON.forEach(reader::get);
+ *         String namespace = reader.get(LockOptions.NAMESPACE);
+ *         reader.finish();   // reports all invalid and unknown options together
+ *         return MyBackend.connect(options.hosts(4000), namespace, time);
+ *     }
+ * }
+ * }</pre>
+ *
+ * <p>{@code MyBackend} is your {@link LockBackend}. The easiest way to write one is to extend
+ * {@link dev.holdfast.lock.spi.support.PollingBackend}. Providers must be immutable and thread-safe.
  *
  * <p>{@link java.util.ServiceLoader} discovers providers, so list the class in {@code
  * META-INF/services/dev.holdfast.lock.spi.LockProvider}. Also add an empty file {@code META-INF/holdfast/SCHEME}, which
