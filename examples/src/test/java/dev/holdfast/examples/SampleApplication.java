@@ -17,6 +17,8 @@ import io.lettuce.core.RedisURI;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.net.InetSocketAddress;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -25,6 +27,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.h2.jdbcx.JdbcDataSource;
 import org.jspecify.annotations.Nullable;
 import org.redisson.api.RedissonClient;
+import org.springframework.jdbc.core.JdbcTemplate;
 import reactor.core.publisher.Mono;
 import redis.clients.jedis.RedisClient;
 
@@ -35,6 +38,7 @@ public abstract class SampleApplication {
     protected final int n = 3;
     protected final Repository repository = new Repository();
     protected final DataSource dataSource = database();
+    protected final JdbcTemplate jdbc = new JdbcTemplate(dataSource);
     protected final JdbcTokenGuard inventory = JdbcTokenGuard.on(dataSource, "inventory", "sku");
 
     // For samples that do not open a client themselves.
@@ -55,6 +59,10 @@ public abstract class SampleApplication {
 
     protected int stock(int sku) {
         return Inventory.unfenced(dataSource).stock(Integer.toString(sku));
+    }
+
+    protected void sell(Connection connection, int sku) throws SQLException {
+        throw new UnsupportedOperationException();
     }
 
     protected void report() {
@@ -137,6 +145,16 @@ public abstract class SampleApplication {
         @Override
         public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
             return memory.open(options, time);
+        }
+    }
+
+    public static final class MyBackend {
+        public static final LockGuarantees GUARANTEES = new MemoryLockProvider().declared();
+
+        private MyBackend() {}
+
+        public static LockBackend connect(List<InetSocketAddress> hosts, String namespace, TimeSource time) {
+            throw new UnsupportedOperationException();
         }
     }
 

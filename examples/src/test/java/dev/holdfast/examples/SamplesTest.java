@@ -18,8 +18,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Compiles the Java samples of all pages inside a {@link SampleApplication}. Samples that open a client by URI also
- * run, on the memory backend.
+ * Compiles the Java samples of all pages and of the {@link Javadoc} inside a {@link SampleApplication}. Samples that
+ * open a client by URI also run, on the memory backend.
  *
  * <p>A sample is a list of statements. If it starts with a modifier, an annotation or a class, it is a list of members
  * of a test harness. Samples that start with a package declaration are skipped: the TCK's tests compare them with
@@ -51,6 +51,7 @@ class SamplesTest {
             import org.springframework.data.jpa.repository.*;
             import org.springframework.http.HttpStatus;
             import org.springframework.jdbc.core.JdbcTemplate;
+            import org.springframework.scheduling.annotation.Scheduled;
             import org.springframework.transaction.annotation.Transactional;
             import org.springframework.web.bind.annotation.*;
             import com.mongodb.client.*;
@@ -60,6 +61,9 @@ class SamplesTest {
             import org.bson.conversions.Bson;
             import io.etcd.jetcd.Client;
             import io.micrometer.core.instrument.Tags;
+            import java.sql.Connection;
+            import java.sql.SQLException;
+            import java.time.Duration;
             import java.util.*;
             import java.util.concurrent.CompletableFuture;
             import java.util.stream.*;
@@ -75,7 +79,7 @@ class SamplesTest {
     private Path folder;
 
     static Stream<Markdown.Block> samples() {
-        return Markdown.blocks()
+        return Stream.concat(Markdown.blocks(), Javadoc.examples())
                 .filter(block ->
                         block.language().equals("java") && !block.text().startsWith("package "));
     }
@@ -104,6 +108,16 @@ class SamplesTest {
                     .as("%s has an effect", sample)
                     .isTrue();
         }
+    }
+
+    @ParameterizedTest
+    @MethodSource("dev.holdfast.examples.Javadoc#entryTypes")
+    void entryTypeOpensWithAnExample(Path source) {
+        String name = Markdown.name(source);
+        assertThat(Javadoc.opensWithExample(source))
+                .as("%s opens with an example", name)
+                .isTrue();
+        assertThat(samples().map(Markdown.Block::page)).contains(name);
     }
 
     @Test
