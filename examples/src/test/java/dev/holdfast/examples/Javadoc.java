@@ -52,7 +52,9 @@ final class Javadoc {
             return false;
         }
         String comment = text.substring(start, text.indexOf("*/", start));
-        return EXAMPLE.matcher(comment.split("<p>", -1)[0]).results().anyMatch(example -> !example.group(1).isBlank());
+        return EXAMPLE.matcher(comment.split("<p>", -1)[0])
+                .results()
+                .anyMatch(example -> !example.group(1).isBlank());
     }
 
     /** Returns the text of a file without the asterisks that begin the lines of its comments. */

@@ -153,8 +153,9 @@ public abstract class SampleApplication {
 
         private MyBackend() {}
 
-        public static LockBackend connect(List<InetSocketAddress> hosts, String namespace, TimeSource time) {
-            throw new UnsupportedOperationException();
+        public static LockBackend connect(List<InetSocketAddress> hosts, String namespace, TimeSource time)
+                throws BackendException {
+            return new MemoryLockProvider().open(LockOptions.parse("memory:"), time);
         }
     }
 

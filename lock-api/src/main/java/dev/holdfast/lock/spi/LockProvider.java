@@ -20,7 +20,7 @@ import java.util.List;
  *
  *     @Override
  *     public String scheme() {
- *         return "my";   // selected by LockProviders.open("my://localhost:4000")
+ *         return "my";   // for URIs such as my://localhost:4000
  *     }
  *
  *     @Override
