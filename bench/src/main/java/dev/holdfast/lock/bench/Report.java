@@ -44,7 +44,8 @@ final class Report {
 
     /** Writes both files, and returns the text of the tables. */
     String write(Path tables, Path chart, String conditions) throws Exception {
-        out.append("# Benchmark results\n\n`bench/run` writes this page, and `docs/benchmarks.md` describes the method.\n\n");
+        out.append(
+                "# Benchmark results\n\n`bench/run` writes this page, and `docs/benchmarks.md` describes the method.\n\n");
         out.append(machine()).append(' ').append(conditions);
         out.append("\n\nExclusion violations: ").append(results.violations()).append('\n');
         for (Deployment deployment : deployments) {

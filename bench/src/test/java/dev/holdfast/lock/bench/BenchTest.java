@@ -153,7 +153,8 @@ class BenchTest {
                     HOLDFAST,
                     Workload.READS,
                     Map.of(Metric.THROUGHPUT, 900.0, Metric.WRITER_P99, 70.0, Metric.READER_P99, 60.0));
-            new Report(results, List.of(deployment), List.of(Workload.READS)).write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"), "");
+            new Report(results, List.of(deployment), List.of(Workload.READS))
+                    .write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"), "");
             assertThat(directory.resolve("benchmarks.md"))
                     .content()
                     .containsSubsequence("95% reads", "writer p99 ms", "| memory | **Holdfast** | 900 | 70.0 | 60.0 |")

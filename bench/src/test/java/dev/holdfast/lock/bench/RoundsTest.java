@@ -46,7 +46,8 @@ class RoundsTest {
                 Duration.ZERO,
                 Duration.ZERO,
                 results,
-                (peer, length) -> Map.of(Metric.THROUGHPUT, peer.equals(STEADY) ? 100 + steadyTurns++ : varying.next()));
+                (peer, length) ->
+                        Map.of(Metric.THROUGHPUT, peer.equals(STEADY) ? 100 + steadyTurns++ : varying.next()));
     }
 
     private Series throughput(Peer peer) {

@@ -137,7 +137,9 @@ public final class FailureAnalysis {
                 .orElse(failure instanceof LockUnavailableException
                         || failure instanceof LockTimeoutException
                         || isUnavailableInChild(failure)
-                        || LATE_CHILD.matcher(String.valueOf(failure.getMessage())).matches()
+                        || LATE_CHILD
+                                .matcher(String.valueOf(failure.getMessage()))
+                                .matches()
                         || unexplainedExpiry);
     }
 
