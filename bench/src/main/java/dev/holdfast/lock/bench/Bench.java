@@ -22,7 +22,8 @@ public final class Bench {
             --quick  shorter runs
             --only   measures only these workloads: few, few_remote, few_slow_disk, keys, keys_times_ten, pods,
                      pods_slow_disk, hot, single, group, permits, reads, replicated
-            A complete run updates bench/results.md and docs/benchmarks.svg; any other run writes to bench/target/results.""";
+            A complete run without violations updates bench/results.md and docs/benchmarks.svg; any other run writes
+            to bench/target/results.""";
 
     private final Duration duration;
     private final List<Workload> workloads;
@@ -96,7 +97,8 @@ public final class Bench {
         return workloads.containsAll(List.of(Workload.values()));
     }
 
-    private void run(List<Suite> suites, Map<String, Suite> existing, boolean memory, boolean failover, boolean publish)
+    private void run(
+            List<Suite> suites, Map<String, Suite> existing, boolean memory, boolean failover, boolean complete)
             throws Exception {
         if (memory && measuresEverything()) {
             log("engine overhead on the memory backend");
@@ -126,6 +128,7 @@ public final class Bench {
                 log("killing Redis primaries");
                 FailoverRecovery.measure(results);
             }
+            boolean publish = complete && results.violations() == 0;
             Path tables = Path.of(publish ? "bench/results.md" : "bench/target/results/benchmarks.md");
             Path chart = Path.of(publish ? "docs" : "bench/target/results", "benchmarks.svg");
             System.out.println(new Report(results, deployments, workloads).write(tables, chart, conditions()));
@@ -141,7 +144,8 @@ public final class Bench {
     Results measure(Deployment deployment) throws Exception {
         Suite suite = deployment.suite();
         for (Workload workload : workloads) {
-            Duration warmUp = duration.multipliedBy(workload == workloads.get(0) ? suite.warmUpRuns() : 2);
+            Duration warmUp =
+                    duration.multipliedBy(workload == workloads.get(0) ? suite.warmUpRuns() : workload.warmUpRuns());
             Duration standard = workload.runLength(duration);
             Rounds.measure(workload, suite.peers(workload), warmUp, standard, results, (peer, length) -> {
                 LoadRun run = new LoadRun(workload, "bench-" + runs++);

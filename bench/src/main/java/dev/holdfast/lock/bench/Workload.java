@@ -2,12 +2,19 @@ package dev.holdfast.lock.bench;
 
 import java.time.Duration;
 
-/** A load pattern: every thread of every client acquires and releases locks in a loop. */
+/**
+ * A load pattern: every thread of every client acquires and releases locks in a loop. The workloads run in this order,
+ * so that the JIT compiler has seen free and contended locks before those of the chart begin.
+ */
 enum Workload {
-    /** A few instances with a few callers each, which lock different keys for a short time. */
-    FEW("few", 4, 4, 1, Names.UNIQUE),
+    /** One caller on free locks, without network delay. */
+    SINGLE("single", 1, 1, 0, Names.REUSED),
+    /** A few instances whose threads all contend for one lock. */
+    HOT("hot", 4, 16, 1, Names.SHARED),
     /** {@link #FEW} with a distant database, so that round trips limit the throughput and CPU time does not. */
     FEW_REMOTE("few remote", 4, 4, 10, Names.UNIQUE),
+    /** A few instances with a few callers each, which lock different keys for a short time. */
+    FEW("few", 4, 4, 1, Names.UNIQUE),
     /** {@link #FEW} on a database whose flush takes 2 ms, as on a cloud disk. */
     FEW_SLOW_DISK("few slow disk", 4, 4, 1, Names.UNIQUE),
     /** A service that locks many different keys across a network. */
@@ -18,10 +25,6 @@ enum Workload {
     PODS("pods", 16, 1, 1, Names.SHARED),
     /** {@link #PODS} on a database whose flush takes 2 ms. */
     PODS_SLOW_DISK("pods slow disk", 16, 1, 1, Names.SHARED),
-    /** A few instances whose threads all contend for one lock. */
-    HOT("hot", 4, 16, 1, Names.SHARED),
-    /** One caller on free locks, without network delay. */
-    SINGLE("single", 1, 1, 0, Names.REUSED),
     /** One caller that takes {@link #GROUP_SIZE} free locks at once. */
     GROUP("group", 1, 1, 2, Names.UNIQUE),
     /** A few instances whose threads share the permits of one semaphore. */
@@ -82,12 +85,19 @@ enum Workload {
         };
     }
 
-    /** Returns the length of a measured run. Long holds and rare writes need a longer run to yield enough grants. */
+    /** Returns the length of the warm-up, in standard runs. */
+    int warmUpRuns() {
+        return this == FEW || this == PODS ? 6 : 2;
+    }
+
+    /** Returns the length of a measured run. Long holds, contention and rare writes need a longer run to yield enough grants. */
     Duration runLength(Duration standard) {
         return switch (this) {
             // Holdfast's time slices must end within the run, or the run would not include the queue.
             case PERMITS -> standard.multipliedBy(8);
             case READS, GROUP, REPLICATED -> standard.multipliedBy(4);
+            case PODS, PODS_SLOW_DISK -> standard.multipliedBy(3);
+            case FEW, FEW_SLOW_DISK -> standard.multipliedBy(2);
             default -> standard;
         };
     }
