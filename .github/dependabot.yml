@@ -21,11 +21,15 @@ updates:
         update-types: [minor, patch]
     ignore:
       # The Redis providers also test the oldest supported clients, and Dependabot would raise those versions too.
-      # Update the current clients by hand, in the parent POM.
+      # Update the current clients by hand, in the parent POM. Listing the update types keeps their security updates.
       - dependency-name: redis.clients:jedis
+        update-types: ['version-update:semver-major', 'version-update:semver-minor', 'version-update:semver-patch']
       - dependency-name: io.lettuce:lettuce-core
+        update-types: ['version-update:semver-major', 'version-update:semver-minor', 'version-update:semver-patch']
       - dependency-name: org.redisson:redisson
+        update-types: ['version-update:semver-major', 'version-update:semver-minor', 'version-update:semver-patch']
       - dependency-name: com.fasterxml.jackson.* # for Redisson 3
+        update-types: ['version-update:semver-major', 'version-update:semver-minor', 'version-update:semver-patch']
       # The integrations compile against the oldest supported major versions, ShedLock 6 and Spring Boot 3.
       - dependency-name: net.javacrumbs.shedlock:*
         update-types: ['version-update:semver-major']
