@@ -13,7 +13,10 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.testcontainers.containers.GenericContainer;
@@ -30,11 +33,15 @@ public final class Node implements ServerNode, AutoCloseable {
     /** The path of the clock-shifting library in the container; see {@link #withClock}. */
     public static final String CLOCK_SHIFT = "/usr/lib/clockshift.so";
 
+    private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(30);
+    private static final long POLL_NANOS = Duration.ofMillis(25).toNanos();
+
     private final NodeContainer container;
     private final NetworkIsolation isolation;
     private volatile String name;
     private volatile @Nullable ClockControl clock;
     private volatile @Nullable Disk disk;
+    private volatile @Nullable Ready leaderProbe;
 
     /** Reads the wall clock of a server. */
     @FunctionalInterface
@@ -116,9 +123,46 @@ public final class Node implements ServerNode, AutoCloseable {
         return this;
     }
 
+    /**
+     * Lets {@link #leaderOf} find this node, so that faults can hit the leader of a cluster.
+     *
+     * @param probe succeeds while the server is the leader
+     */
+    public Node withLeaderProbe(Ready probe) {
+        leaderProbe = Objects.requireNonNull(probe, "probe");
+        return this;
+    }
+
+    /**
+     * Returns the first node whose {@linkplain #withLeaderProbe leader probe} succeeds, waiting up to 30 seconds for an
+     * election. The result is empty after that time or an interrupt, and at once if no node has a probe.
+     */
+    public static Optional<Node> leaderOf(List<? extends ServerNode> nodes) {
+        List<Node> candidates = nodes.stream()
+                .filter(Node.class::isInstance)
+                .map(Node.class::cast)
+                .filter(node -> node.leaderProbe != null)
+                .toList();
+        long deadline = System.nanoTime() + ELECTION_TIMEOUT.toNanos();
+        while (!candidates.isEmpty()
+                && System.nanoTime() - deadline < 0
+                && !Thread.currentThread().isInterrupted()) {
+            Optional<Node> leader = candidates.stream().filter(Node::isLeader).findFirst();
+            if (leader.isPresent()) {
+                return leader;
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        return Optional.empty();
+    }
+
     /** Starts independent nodes in parallel, and waits until all respond. */
     public static void start(Collection<Node> nodes) {
-        Startables.deepStart(nodes.stream().map(Node::container)).join();
+        // One deepStart for all nodes would throw while some are still starting, and close() would miss those.
+        CompletableFuture.allOf(nodes.stream()
+                        .map(node -> Startables.deepStart(node.container()))
+                        .toArray(CompletableFuture<?>[]::new))
+                .join();
         nodes.forEach(Node::afterStart);
     }
 
@@ -276,12 +320,13 @@ public final class Node implements ServerNode, AutoCloseable {
         return requireClock("clockShift").offset();
     }
 
-    /** Removes the container and its disk. */
+    /** Removes the container and its disk. Idempotent. */
     @Override
     public void close() {
         container().stop();
         Disk current = disk;
         if (current != null) {
+            disk = null;
             try {
                 NodeContainer.docker().removeVolumeCmd(current.name()).exec();
             } finally {
@@ -298,6 +343,15 @@ public final class Node implements ServerNode, AutoCloseable {
     @Override
     public String toString() {
         return name + ", " + container().getDockerImageName() + " at " + address();
+    }
+
+    private boolean isLeader() {
+        Ready probe = leaderProbe;
+        try {
+            return probe != null && probe.isReady(published());
+        } catch (IOException down) {
+            return false;
+        }
     }
 
     private void afterStart() {
