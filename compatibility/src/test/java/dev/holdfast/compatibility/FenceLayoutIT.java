@@ -19,7 +19,6 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import javax.sql.DataSource;
@@ -67,7 +66,6 @@ class FenceLayoutIT {
 
     private static void assertFenceWorks(Node server, String url) throws Exception {
         try (server) {
-            Node.start(List.of(server));
             DataSource source = new DriverManagerDataSource(url.replace("%s", LockOptions.show(server.address())));
             try (Connection connection = source.getConnection()) {
                 assertFenceWorks(source, connection);

@@ -1,5 +1,8 @@
 package dev.holdfast.compatibility;
 
+import static dev.holdfast.lock.tck.nodes.Servers.etcd;
+import static dev.holdfast.lock.tck.nodes.Servers.redis;
+
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
@@ -21,17 +24,16 @@ record Servers(List<Node> nodes, String uri, Closeable containers) implements Au
             return new Servers(List.of(), redis.uri(), redis::close);
         }
         List<Node> nodes = switch (scheme) {
-            case "redis" -> List.of(redis());
-            case "redlock" -> List.of(redis(), redis(), redis());
+            case "redis" -> redis(1).nodes();
+            case "redlock" -> redis(3).nodes();
             case "zookeeper" ->
-                List.of(Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper"), zk -> {}));
-            case "etcd" -> List.of(etcd());
+                List.of(Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper"), zk -> {}).start());
+            case "etcd" -> etcd(1).nodes();
             case "mysql" -> List.of(SqlServers.mysql("test", "locks"));
             case "postgresql" -> List.of(SqlServers.postgres("test"));
-            case "mongodb" -> List.of(StandaloneMongo.node());
+            case "mongodb" -> List.of(StandaloneMongo.node().start());
             default -> throw new IllegalArgumentException(scheme);
         };
-        Node.start(nodes);
         String hosts = nodes.stream().map(Node::address).map(LockOptions::show).collect(Collectors.joining(","));
         return new Servers(
                 nodes,
@@ -47,22 +49,6 @@ record Servers(List<Node> nodes, String uri, Closeable containers) implements Au
     /** Returns the same servers with a suffix on the URI. */
     Servers with(String options) {
         return new Servers(nodes, uri + options, containers);
-    }
-
-    private static Node redis() {
-        return Node.of("redis", "redis:8.0", 6379, Ready.answering("PING\r\n", "+PONG"), container -> {});
-    }
-
-    private static Node etcd() {
-        return Node.of(
-                "etcd",
-                "quay.io/coreos/etcd:v3.5.16",
-                2379,
-                Ready.answering("GET /health HTTP/1.0\r\n\r\n", "HTTP/1.0 200"),
-                container -> container.withCommand(
-                        "/usr/local/bin/etcd",
-                        "--listen-client-urls=http://0.0.0.0:2379",
-                        "--advertise-client-urls=http://127.0.0.1:2379"));
     }
 
     @Override

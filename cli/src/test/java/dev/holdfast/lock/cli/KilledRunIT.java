@@ -128,7 +128,7 @@ class KilledRunIT {
     @Test
     @Tag("full")
     void theProgramDoesNotWriteAfterTheNextHolderOnMySql() throws Exception {
-        try (Node mysql = SqlServers.mysql("test", "locks").start()) {
+        try (Node mysql = SqlServers.mysql("test", "locks")) {
             String uri = "mysql://root:test@" + LockOptions.show(mysql.published()) + "/locks";
             Path writes = directory.resolve("writes");
             try (LockClient next = LockProviders.open(uri)) {

@@ -388,7 +388,7 @@ class DataSourceIT {
     @Tag("full")
     @Test
     void mysql() throws Exception {
-        try (Node mysql = SqlServers.mysql("first", "shop").start()) {
+        try (Node mysql = SqlServers.mysql("first", "shop")) {
             String url = "jdbc:mysql://" + LockOptions.show(mysql.published()) + "/";
             DataSource source = new DriverManagerDataSource(url + "shop", "root", "first");
             JdbcTemplate root = new JdbcTemplate(source);

@@ -36,7 +36,7 @@ class FencedIT {
 
     /** Starts a server unless it runs already, and returns its URL. */
     private static String start(Supplier<Node> node, String urlFormat) {
-        Node server = SERVERS.computeIfAbsent(urlFormat, key -> node.get().start());
+        Node server = SERVERS.computeIfAbsent(urlFormat, key -> node.get());
         return urlFormat.formatted(LockOptions.show(server.published()));
     }
 

@@ -68,7 +68,7 @@ class FencePoolsIT {
         private final JdbcTemplate admin;
 
         Contract(Node server, String urlFormat, String administrator, String createUser) {
-            this.server = server.start();
+            this.server = server;
             url = urlFormat.replace("%s", LockOptions.show(server.published()));
             admin = new JdbcTemplate(new DriverManagerDataSource(url, administrator, PASSWORD));
             admin.execute(createUser);

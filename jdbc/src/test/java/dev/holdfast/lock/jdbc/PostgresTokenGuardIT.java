@@ -7,7 +7,6 @@ import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.SqlServers;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
@@ -17,11 +16,6 @@ class PostgresTokenGuardIT extends TokenGuardContract {
 
     PostgresTokenGuardIT() {
         super(dataSource());
-    }
-
-    @BeforeAll
-    static void start() throws Exception {
-        SERVER.start();
     }
 
     @AfterAll

@@ -3,6 +3,7 @@ package dev.holdfast.lock.etcd;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
@@ -28,84 +29,53 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.testcontainers.containers.GenericContainer;
-import org.testcontainers.containers.Network;
 import org.testcontainers.images.builder.Transferable;
 
 /** Runs an etcd cluster in containers: one member, or several on a private network. */
 final class TestCluster implements AutoCloseable {
-    private static final int PORT = 2379;
-    private static final String DATA = "/etcd-data";
-    /** Halves the default election timeout, so that leases can be as short as one second. */
-    private static final List<String> TIMERS = List.of("--heartbeat-interval=50", "--election-timeout=500");
-
     private static final Ready HEALTHY = Ready.answering("GET /health HTTP/1.0\r\n\r\n", "HTTP/1.0 200");
     private static @Nullable TestCluster one;
 
-    private final List<Node> nodes = new ArrayList<>();
-    private final @Nullable Network network;
+    private final List<Node> nodes;
+    private final Runnable remove;
 
-    private TestCluster(
-            int size, Ready ready, String scheme, Consumer<GenericContainer<?>> customizer, List<String> options) {
-        network = size == 1 ? null : Network.newNetwork();
-        List<String> names = new ArrayList<>();
-        for (int i = 0; i < size; i++) {
-            names.add("e" + i);
-        }
-        String peers =
-                names.stream().map(n -> n + "=http://" + peer(n) + ":2380").collect(Collectors.joining(","));
-        for (String name : names) {
-            List<String> command = new ArrayList<>(List.of(
-                    "/usr/local/bin/etcd",
-                    "--name=" + name,
-                    "--data-dir=" + DATA,
-                    "--listen-client-urls=" + scheme + "://0.0.0.0:" + PORT,
-                    "--advertise-client-urls=" + scheme + "://" + peer(name) + ":" + PORT,
-                    "--listen-peer-urls=http://0.0.0.0:2380",
-                    "--initial-advertise-peer-urls=http://" + peer(name) + ":2380",
-                    "--initial-cluster=" + peers,
-                    "--initial-cluster-state=new"));
-            command.addAll(options);
-            Node node = Node.of("etcd", "quay.io/coreos/etcd:v3.5.16", PORT, ready, container -> {
-                        if (network != null) {
-                            container.withNetwork(network).withNetworkAliases(name);
-                        }
-                        container.withCommand(command.toArray(String[]::new));
-                        customizer.accept(container);
-                    })
-                    .named(name)
-                    .withDisk(DATA);
-            nodes.add(node);
-        }
-        Node.startTogether(nodes);
-    }
-
-    private String peer(String name) {
-        return network == null ? "127.0.0.1" : name;
+    private TestCluster(List<Node> nodes, Runnable remove) {
+        this.nodes = nodes;
+        this.remove = remove;
     }
 
     /** Starts a cluster with these extra command-line options. */
     static TestCluster of(int size, String... options) {
-        return new TestCluster(size, HEALTHY, "http", container -> {}, List.of(options));
+        Servers servers = Servers.etcd(size, options);
+        return new TestCluster(servers.nodes(), servers::close);
     }
 
-    /** Starts a cluster with a short election timeout. */
+    /** Starts a cluster with half the default election timeout, so that leases can be as short as one second. */
     static TestCluster quick(int size) {
-        return new TestCluster(size, HEALTHY, "http", container -> {}, TIMERS);
+        return of(size, "--heartbeat-interval=50", "--election-timeout=500");
     }
 
     /** Starts one member whose container has a file with this content. */
     static TestCluster withFile(String path, String content, String... options) {
-        return new TestCluster(
-                1,
-                HEALTHY,
-                "http",
-                container -> container.withCopyToContainer(Transferable.of(content), path),
-                List.of(options));
+        return withFiles(
+                HEALTHY, "http", container -> container.withCopyToContainer(Transferable.of(content), path), options);
     }
 
     /** Starts one member that requires TLS. */
     static TestCluster secured(Consumer<GenericContainer<?>> files, String... options) {
-        return new TestCluster(1, Ready.connected(), "https", files, List.of(options));
+        return withFiles(Ready.connected(), "https", files, options);
+    }
+
+    private static TestCluster withFiles(
+            Ready ready, String scheme, Consumer<GenericContainer<?>> files, String... options) {
+        List<String> command = new ArrayList<>(List.of(
+                "/usr/local/bin/etcd",
+                "--listen-client-urls=" + scheme + "://0.0.0.0:2379",
+                "--advertise-client-urls=" + scheme + "://127.0.0.1:2379"));
+        command.addAll(List.of(options));
+        Node node = Node.of("etcd", "quay.io/coreos/etcd:v3.5.16", 2379, ready, files);
+        node.container().withCommand(command.toArray(String[]::new));
+        return new TestCluster(List.of(node.start()), node::close);
     }
 
     /** Returns the single member that is shared by all tests that do not reconfigure or stop it. */
@@ -290,22 +260,8 @@ final class TestCluster implements AutoCloseable {
     }
 
     /** Waits for a leader and returns it. */
-    Node leader() throws Exception {
-        Node[] found = new Node[1];
-        Wait.until("there is a leader", () -> {
-            for (Node node : nodes) {
-                try {
-                    if (metric(node, "etcd_server_is_leader") == 1) {
-                        found[0] = node;
-                        return true;
-                    }
-                } catch (UncheckedIOException down) {
-                    // A member that is down is not the leader.
-                }
-            }
-            return false;
-        });
-        return found[0];
+    Node leader() {
+        return Node.leaderOf(nodes).orElseThrow(() -> new IllegalStateException("No leader was elected"));
     }
 
     /** Applies an action to the members in parallel, because a member becomes ready only with a quorum. */
@@ -343,9 +299,6 @@ final class TestCluster implements AutoCloseable {
 
     @Override
     public void close() {
-        together(nodes, Node::close);
-        if (network != null) {
-            network.close();
-        }
+        remove.run();
     }
 }

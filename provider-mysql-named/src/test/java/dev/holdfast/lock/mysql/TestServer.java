@@ -3,7 +3,7 @@ package dev.holdfast.lock.mysql;
 import com.mysql.cj.jdbc.MysqlDataSource;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.testing.SqlServers;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;
 import java.net.InetSocketAddress;
 import java.sql.Connection;
@@ -28,14 +28,14 @@ final class TestServer implements AutoCloseable {
     private final Node node;
 
     private TestServer(String image, Map<String, String> files, List<String> settings) {
-        node = Node.of("mysql", image, 3306, SqlServers::sendsMySqlHandshake, container -> {
-                    container.withEnv("MYSQL_ROOT_PASSWORD", PASSWORD);
-                    container.withEnv("MYSQL_DATABASE", SCHEMA);
-                    container.withCommand(settings.toArray(String[]::new));
-                    files.forEach((path, text) -> container.withCopyToContainer(Transferable.of(text, 0644), path));
-                })
-                .withDisk("/var/lib/mysql")
-                .start();
+        Servers servers = Servers.mysql(PASSWORD, SCHEMA, container -> {
+            if (!image.equals(IMAGE)) {
+                container.setDockerImageName(image);
+            }
+            container.withCommand(settings.toArray(String[]::new));
+            files.forEach((path, text) -> container.withCopyToContainer(Transferable.of(text, 0644), path));
+        });
+        node = servers.nodes().get(0);
     }
 
     /** Starts a server with these command-line options. The binary log is off by default. */

@@ -4,6 +4,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -15,11 +16,13 @@ import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.postgresql.ds.PGSimpleDataSource;
+import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.Network;
 import org.testcontainers.images.builder.Transferable;
 
@@ -47,11 +50,10 @@ final class TestServer implements AutoCloseable {
 
     /** Starts a server whose clock can jump and whose disk can lose power. */
     static TestServer withFaults(@Nullable Network network) {
-        Node node = node(Map.of(), "true", "max_connections=500");
-        node.container().setNetwork(network);
-        return new TestServer(node.withDisk("/var/lib/postgresql/data")
-                .withClock(TestServer::readClock)
-                .start());
+        Servers servers = Servers.postgres(
+                PASSWORD,
+                setup(Map.of(), "true", "max_connections=500").andThen(container -> container.setNetwork(network)));
+        return new TestServer(servers.nodes().get(0));
     }
 
     static TestServer withTls(CertificateAuthority.Identity identity, CertificateAuthority clients) throws IOException {
@@ -171,13 +173,18 @@ final class TestServer implements AutoCloseable {
     }
 
     private static Node node(Map<String, String> files, String preparation, String... settings) {
+        return Node.of("postgres", "postgres:17", 5432, TestServer::responds, setup(files, preparation, settings));
+    }
+
+    private static Consumer<GenericContainer<?>> setup(
+            Map<String, String> files, String preparation, String... settings) {
         String command = preparation + " && exec docker-entrypoint.sh postgres -c hba_file=/etc/pg_hba.conf"
                 + Stream.of(settings).map(setting -> " -c " + setting).collect(Collectors.joining());
-        return Node.of("postgres", "postgres:17", 5432, TestServer::responds, container -> {
+        return container -> {
             container.withEnv("POSTGRES_PASSWORD", PASSWORD).withCommand("sh", "-c", command);
             container.withCopyToContainer(Transferable.of(HBA, 0644), "/etc/pg_hba.conf");
             files.forEach((path, text) -> container.withCopyToContainer(Transferable.of(text, 0644), path));
-        });
+        };
     }
 
     private static boolean responds(InetSocketAddress address) {
@@ -188,16 +195,6 @@ final class TestServer implements AutoCloseable {
             return connection.isValid(1);
         } catch (SQLException e) {
             return false;
-        }
-    }
-
-    private static long readClock(InetSocketAddress address) throws IOException {
-        try {
-            return Long.parseLong(
-                    query(dataSource(address, "postgres"), "SELECT (extract(epoch FROM now()) * 1000)::bigint")
-                            .get(0));
-        } catch (SQLException e) {
-            throw new IOException(e);
         }
     }
 

@@ -8,7 +8,7 @@ import dev.holdfast.lock.tck.Injection;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -43,7 +43,7 @@ final class RedisHarness implements Harness {
     private final Deque<SharedClientRoute> idleRoutes = new ConcurrentLinkedDeque<>();
 
     private final List<SharedClientRoute> allRoutes = new CopyOnWriteArrayList<>();
-    private final List<String> command = new ArrayList<>(List.of("redis-server", "--save", ""));
+    private final List<String> serverOptions = new ArrayList<>(List.of("--save", ""));
     private final Node node;
     /** The current primary: {@link #node}, except after a failover. */
     private volatile Node primary;
@@ -78,22 +78,16 @@ final class RedisHarness implements Harness {
             String[] settings) {
         this.configuration = configuration;
         this.sharedClient = sharedClient;
-        command.addAll(List.of(settings));
-        node = node("redis").withDisk("/data").withClock(RedisHarness::time).start();
+        serverOptions.addAll(List.of(settings));
+        node = startServer();
         primary = node;
         for (int i = 0; sharedClient != null && i < CLIENTS; i++) {
             idleRoutes.add(newSharedRoute());
         }
     }
 
-    private Node node(String name) {
-        return Node.of(
-                        "redis",
-                        "redis:8.0",
-                        6379,
-                        Ready.answering("PING\r\n", "+PONG"),
-                        container -> container.withCommand(command.toArray(String[]::new)))
-                .named(name);
+    private Node startServer() {
+        return Servers.redis(1, serverOptions.toArray(String[]::new)).nodes().get(0);
     }
 
     private static Jedis admin(InetSocketAddress address) {
@@ -155,7 +149,7 @@ final class RedisHarness implements Harness {
     /** Longer where responses are slower: a shared client adds threads to their path, and fsync waits for the disk. */
     @Override
     public Duration lease() {
-        return Duration.ofMillis(sharedClient != null || command.contains("always") ? 1000 : 700);
+        return Duration.ofMillis(sharedClient != null || serverOptions.contains("always") ? 1000 : 700);
     }
 
     @Override
@@ -274,7 +268,7 @@ final class RedisHarness implements Harness {
 
     /** Kills the primary and promotes a replica that lacks the primary's last writes. */
     private final class LaggingReplica implements Injection {
-        private final Node replica = node("replica");
+        private @Nullable Node replica;
         private String before = "";
 
         @Override
@@ -288,7 +282,8 @@ final class RedisHarness implements Harness {
             // By default the primary waits five seconds for more replicas.
             withAdmin(node, admin -> admin.configSet("repl-diskless-sync-delay", "0"));
             InetSocketAddress at = node.internalAddress();
-            withAdmin(replica.start(), admin -> admin.replicaof(at.getHostString(), at.getPort()));
+            replica = startServer().named("replica");
+            withAdmin(replica, admin -> admin.replicaof(at.getHostString(), at.getPort()));
             Wait.until(
                     "the replica is in sync",
                     () -> info(replica, "master_link_status").equals("up")
@@ -314,7 +309,9 @@ final class RedisHarness implements Harness {
         @Override
         public void close() {
             primary = node;
-            replica.close();
+            if (replica != null) {
+                replica.close();
+            }
             // Only a restart erases the traces of replication, which would lower the guarantees of later checks.
             node.kill();
             node.restart();

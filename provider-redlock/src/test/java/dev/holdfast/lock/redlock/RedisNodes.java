@@ -5,7 +5,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.redis.client.RedisNames;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -29,14 +29,12 @@ final class RedisNodes implements AutoCloseable {
 
     private RedisNodes(List<Node> nodes) {
         this.nodes = nodes;
-        Node.start(nodes);
         aged = nodes.stream().map(AgedNode::byClock).toList();
     }
 
     /** Starts servers with the given command-line settings. */
     static RedisNodes of(int count, String... settings) {
-        return new RedisNodes(
-                Stream.generate(() -> container(settings)).limit(count).toList());
+        return new RedisNodes(start(count, settings));
     }
 
     /** Returns the default servers that all test classes of this JVM share. */
@@ -48,17 +46,11 @@ final class RedisNodes implements AutoCloseable {
         return SHARED.containsValue(this);
     }
 
-    /** Returns a server without snapshots that is not started yet. */
-    static Node container(String... settings) {
-        String[] command = Stream.concat(Stream.of("redis-server", "--save", ""), Stream.of(settings))
-                .toArray(String[]::new);
-        return Node.of(
-                        "redis",
-                        "redis:8.0",
-                        6379,
-                        Ready.answering("PING\r\n", "+PONG"),
-                        container -> container.withCommand(command))
-                .withClock(RedlockHarness::clock);
+    /** Starts servers without snapshots, which the restart guard still excludes. */
+    static List<Node> start(int count, String... settings) {
+        String[] options =
+                Stream.concat(Stream.of("--save", ""), Stream.of(settings)).toArray(String[]::new);
+        return Servers.redis(count, options).nodes();
     }
 
     int size() {

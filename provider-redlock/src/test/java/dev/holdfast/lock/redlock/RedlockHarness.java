@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
@@ -45,11 +44,7 @@ final class RedlockHarness implements Harness {
 
     RedlockHarness(int count, String configuration, String... settings) {
         this.configuration = count + "-" + configuration;
-        nodes = IntStream.range(0, count)
-                .mapToObj(i ->
-                        RedisNodes.container(settings).named("node " + (i + 1)).withDisk("/data"))
-                .toList();
-        Node.start(nodes);
+        nodes = RedisNodes.start(count, settings);
         aged = nodes.stream()
                 .<ServerNode>map(node -> WAITS_FOR_GUARD
                         ? AgedNode.byWaiting(node, Duration.ofSeconds(MAX_LEASE_SECONDS))

@@ -47,8 +47,8 @@ class RedlockOpenIT extends SharedNodes {
     @Test
     void replicasAndClusterMembersCannotBeNodes() {
         try (Node replica =
-                        RedisNodes.container("--replicaof", "127.0.0.1", "1").start();
-                Node member = RedisNodes.container("--cluster-enabled", "yes").start()) {
+                        RedisNodes.start(1, "--replicaof", "127.0.0.1", "1").get(0);
+                Node member = RedisNodes.start(1, "--cluster-enabled", "yes").get(0)) {
             assertThatThrownBy(() -> LockClient.open(
                             new RedlockLockProvider(),
                             RedisNodes.options(List.of(

@@ -3,7 +3,7 @@ package dev.holdfast.lock.zookeeper;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.tck.nodes.Servers;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -11,41 +11,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 import org.testcontainers.containers.GenericContainer;
-import org.testcontainers.containers.Network;
-import org.testcontainers.images.builder.Transferable;
 
 /** A ZooKeeper ensemble, or a single server, in containers. */
 final class Ensemble implements AutoCloseable {
+    /** The tick of {@link Servers#zooKeeper}. */
     static final int TICK_MILLIS = 100;
 
-    private static final int PORT = 2181;
-    /**
-     * Removes empty container znodes within a second, and makes a partitioned server look for its peers every second.
-     * By default, that interval doubles up to a minute.
-     */
-    private static final String JVM_FLAGS = "-Xmx192m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
-            + " -Dznode.container.checkIntervalMs=1000 -Dznode.container.maxPerMinute=1000000"
-            + " -Dzookeeper.fastleader.maxNotificationInterval=1000 -Dzookeeper.cnxTimeout=1000"
-            + " -Djava.security.properties=/dns.properties -Dzookeeper.enforceQuota=true";
+    /** Removes empty container znodes within a second, and enforces quotas. */
+    private static final String JVM_FLAGS = " -Dznode.container.checkIntervalMs=1000"
+            + " -Dznode.container.maxPerMinute=1000000 -Dzookeeper.enforceQuota=true";
 
-    /** Restarted containers may swap addresses, and Java caches the old ones for 30 seconds. */
-    private static final Transferable DNS =
-            Transferable.of("networkaddress.cache.ttl=0\nnetworkaddress.cache.negative.ttl=0\n");
-
+    private final Servers containers;
     private final List<Node> nodes;
-    private final Network network;
 
-    private Ensemble(List<Node> nodes, Network network) {
-        this.nodes = nodes;
-        this.network = network;
+    private Ensemble(Servers containers) {
+        this.containers = containers;
+        nodes = containers.nodes();
     }
 
     /** Starts the servers and waits until they accept clients. */
@@ -54,43 +41,12 @@ final class Ensemble implements AutoCloseable {
     }
 
     static Ensemble start(int servers, Consumer<GenericContainer<?>> customizer) {
-        Network network = Network.newNetwork();
-        String members = IntStream.rangeClosed(1, servers)
-                .mapToObj(i -> "server." + i + "=z" + i + ":2888:3888;" + PORT)
-                .collect(Collectors.joining(" "));
-        List<Node> nodes = new ArrayList<>();
-        for (int i = 1; i <= servers; i++) {
-            String alias = "z" + i;
-            String number = String.valueOf(i);
-            Node node = Node.of(
-                            "zookeeper",
-                            "zookeeper:3.9",
-                            PORT,
-                            Ready.answering("srvr", "Zookeeper version"),
-                            container -> {
-                                container
-                                        .withNetwork(network)
-                                        .withNetworkAliases(alias)
-                                        .withEnv("ZOO_MY_ID", number)
-                                        .withEnv("ZOO_TICK_TIME", String.valueOf(TICK_MILLIS))
-                                        .withEnv("ZOO_INIT_LIMIT", "30")
-                                        .withEnv("ZOO_SYNC_LIMIT", "15")
-                                        .withEnv("ZOO_MAX_CLIENT_CNXNS", "0")
-                                        .withEnv("ZOO_4LW_COMMANDS_WHITELIST", "srvr,mntr,cons,dump,wchp")
-                                        .withEnv("ZOO_CFG_EXTRA", "maxSessionTimeout=60000 dataLogDir=/data/log")
-                                        .withEnv("SERVER_JVMFLAGS", JVM_FLAGS)
-                                        .withCopyToContainer(DNS, "/dns.properties");
-                                if (servers > 1) {
-                                    container.withEnv("ZOO_SERVERS", members);
-                                }
-                                customizer.accept(container);
-                            })
-                    .named(alias)
-                    .withDisk("/data");
-            nodes.add(node);
-        }
-        Node.startTogether(nodes);
-        return new Ensemble(List.copyOf(nodes), network);
+        return new Ensemble(Servers.zooKeeper(servers, container -> {
+            container
+                    .withEnv("ZOO_4LW_COMMANDS_WHITELIST", "srvr,mntr,cons,dump,wchp")
+                    .withEnv("SERVER_JVMFLAGS", container.getEnvMap().get("SERVER_JVMFLAGS") + JVM_FLAGS);
+            customizer.accept(container);
+        }));
     }
 
     List<Node> nodes() {
@@ -99,16 +55,7 @@ final class Ensemble implements AutoCloseable {
 
     /** Returns the leader or the standalone server, waiting for an election if necessary. */
     Node leader() {
-        for (int i = 0; i < 1000; i++) {
-            for (Node node : nodes) {
-                String mode = command(node.published(), "srvr");
-                if (mode.contains("Mode: leader") || mode.contains("Mode: standalone")) {
-                    return node;
-                }
-            }
-            LockSupport.parkNanos(20_000_000);
-        }
-        throw new IllegalStateException("No leader was elected");
+        return Node.leaderOf(nodes).orElseThrow(() -> new IllegalStateException("No leader was elected"));
     }
 
     /** Returns a server that is not the leader. */
@@ -195,7 +142,6 @@ final class Ensemble implements AutoCloseable {
 
     @Override
     public void close() {
-        nodes.forEach(Node::close);
-        network.close();
+        containers.close();
     }
 }

@@ -177,7 +177,7 @@ class ZooKeeperOtherEnsembleIT {
     private static Ensemble halfRenamed() {
         return Ensemble.start(2, container -> {
             String id = container.getEnvMap().get("ZOO_MY_ID");
-            String prefix = id.equals("1") ? "z" : "renamed";
+            String prefix = id.equals("1") ? "zookeeper-" : "renamed";
             container
                     .withNetworkAliases("renamed" + id)
                     .withEnv("ZOO_SERVERS", "server.1=" + prefix + "1:2888:3888 server.2=" + prefix + "2:2888:3888")

@@ -19,9 +19,7 @@ public final class Postgres implements AutoCloseable {
     private Postgres() {}
 
     public static Postgres start() throws Exception {
-        Postgres server = new Postgres();
-        server.node.start();
-        return server;
+        return new Postgres();
     }
 
     /** Creates an empty database, and returns the properties that connect an application to it. */
