@@ -23,8 +23,8 @@ class TckArchitectureTest {
     /** The released packages are left out, because they and the internal ones necessarily refer to each other. */
     @Test
     void internalPackagesDependInOneDirection() {
-        List<String> layers =
-                List.of("history", "catalog", "report", "fixture", "fault", "nemesis", "checks", "adapter", "runner");
+        List<String> layers = List.of(
+                "history", "catalog", "report", "fixture", "fault", "nemesis", "trial", "checks", "adapter", "runner");
         JavaClasses classes = mainClasses();
         classes()
                 .that()

@@ -18,6 +18,8 @@ import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.DisturbedCalls;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;

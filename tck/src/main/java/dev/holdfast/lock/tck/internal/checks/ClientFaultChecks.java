@@ -1,12 +1,9 @@
 package dev.holdfast.lock.tck.internal.checks;
 
-import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Rule;
@@ -20,15 +17,15 @@ import dev.holdfast.lock.tck.internal.fault.FaultScenario;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Leases;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
+import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
+import dev.holdfast.lock.tck.internal.trial.Victim;
 import java.util.Optional;
-import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Checks exclusion and token order under faults of a client and its network. */
 public interface ClientFaultChecks {
-    /** How often to retry a fault that may hit a background request instead of the intended one. */
-    int MAX_INJECTIONS = 5;
-
     @Test
     @Rule({"G1", "G2"})
     @Title("The lock stays safe when its holder crashes")
@@ -104,7 +101,7 @@ public interface ClientFaultChecks {
                 recordExclusion(scenario, held);
                 b.release(lease);
             });
-            assertFaultIsActive(ctx, a);
+            VerifiedFaults.assertActive(ctx, a);
             Lease next = acquireAfterFault(ctx, modes, b, x, "its holder is partitioned for longer than its lease");
             recordExclusion(scenario, held);
             scenario.compareTokens(next, FaultScenario.tokenOrZero(held));
@@ -142,7 +139,7 @@ public interface ClientFaultChecks {
             } else {
                 scenario.recordPreserved(Property.EXCLUSION);
             }
-            assertFaultIsActive(ctx, a);
+            VerifiedFaults.assertActive(ctx, a);
             a.heal();
             next = next.isPresent()
                     ? next
@@ -173,14 +170,15 @@ public interface ClientFaultChecks {
             Lease earlier = b.assertAcquires(modes.rival(ctx.request(x)));
             b.assertReleases(earlier);
             a.dropNextReply();
-            assertFaultIsActive(ctx, modes, a, x);
+            VerifiedFaults.assertActive(ctx, modes, a, x);
             a.heal();
             Lease next = acquireAfterFault(ctx, modes, b, x, "A did not receive its grant and must release it");
             scenario.compareTokens(next, FaultScenario.tokenOrZero(earlier));
             ctx.sleep(ctx.lease().dividedBy(2));
             recordAttemptOnHeldLock(
                     scenario, ctx.newClient(), next, "B holds it, and A undoes an acquire whose response was lost");
-            Lease released = releaseWithoutResponse(ctx, a, y -> modes.holder(ctx.request(y)), a::dropNextReply);
+            Lease released =
+                    VerifiedFaults.releaseWithoutResponse(ctx, a, y -> modes.holder(ctx.request(y)), a::dropNextReply);
             a.heal();
             Lease after =
                     acquireAfterFault(ctx, modes, b, released.name(), "A has released it, and the response was lost");
@@ -205,7 +203,7 @@ public interface ClientFaultChecks {
             scenario.beginFault("an acquire and a release arrive after their callers gave up", b.guarantees());
             String x = ctx.newLockName();
             a.delayNextRequest();
-            assertFaultIsActive(ctx, modes, a, x);
+            VerifiedFaults.assertActive(ctx, modes, a, x);
             Lease next = b.assertAcquires(modes.rival(ctx.request(x)));
             ctx.conditions().requestDelayed(x, a.awaitCalls());
             if (ctx.isAdapter()) {
@@ -218,7 +216,7 @@ public interface ClientFaultChecks {
                     scenario, ctx.newClient(), next, "B holds it, and an acquire that A abandoned has arrived");
             ctx.conditions().trialPassed(x);
             a.heal();
-            Lease held = releaseWithoutResponse(
+            Lease held = VerifiedFaults.releaseWithoutResponse(
                     ctx, a, y -> modes.holder(ctx.request(y)).fixedLease(ctx.lease()), a::delayNextRequest);
             Lease after = acquireAfterFault(ctx, modes, b, held.name(), "A's lease has ended");
             scenario.compareTokens(after, FaultScenario.tokenOrZero(held));
@@ -274,43 +272,6 @@ public interface ClientFaultChecks {
             scenario.recordPreserved(Property.EXCLUSION);
         } else if (scenario.isClaimed(Property.EXCLUSION)) {
             assertTrue(Leases.hasExpired(ctx, held), "%s is not held any more, although %s", held, reason);
-        }
-    }
-
-    /**
-     * Returns a lease whose release was hit by the fault. Retries with a new lease if the fault hit a background
-     * request.
-     */
-    private static Lease releaseWithoutResponse(
-            CheckContext ctx, TestClient client, Function<String, LockRequest> request, Runnable fault)
-            throws InterruptedException {
-        for (int i = 1; ; i++) {
-            Lease lease = client.warmUp().assertAcquires(request.apply(ctx.newLockName()));
-            fault.run();
-            ReleaseOutcome outcome = client.release(lease);
-            if (outcome == ReleaseOutcome.UNKNOWN) {
-                return lease;
-            }
-            assertConclusive(i < MAX_INJECTIONS, "not injected: %s's release got a response: %s", client, outcome);
-            client.heal();
-        }
-    }
-
-    /** Verifies that the fault is active, so that the client gets no response. */
-    static void assertFaultIsActive(CheckContext ctx, TestClient client) throws InterruptedException {
-        assertFaultIsActive(ctx, Modes.EXCLUSIVE, client, ctx.newLockName());
-    }
-
-    private static void assertFaultIsActive(CheckContext ctx, Modes modes, TestClient client, String x)
-            throws InterruptedException {
-        try {
-            // Another library may leave a grant of unknown outcome to expire, and may report an error as busy.
-            Optional<Lease> lease =
-                    client.tryAcquire(ctx.isAdapter() ? ctx.request(x) : modes.holder(ctx.requestWithDefaultLease(x)));
-            assertConclusive(
-                    ctx.isAdapter() && lease.isEmpty(), "not injected: %s still got a response: %s", client, lease);
-        } catch (LockUnavailableException e) {
-            ctx.log("the fault is active: " + e.getMessage());
         }
     }
 }

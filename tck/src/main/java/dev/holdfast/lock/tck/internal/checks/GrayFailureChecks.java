@@ -21,8 +21,11 @@ import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
+import dev.holdfast.lock.tck.internal.trial.Scenarios;
+import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,8 +35,6 @@ import org.junit.jupiter.api.Test;
 
 /** Checks exclusion under faults that their victim does not notice: freezes, and connections that fall silent. */
 public interface GrayFailureChecks {
-    /** Clients choose their server, so several are needed to have one on each. */
-    int CLIENTS = 4;
 
     /** A resumed leader may expire leases that its successor has renewed, before it learns that it was replaced. */
     @Test
@@ -46,7 +47,7 @@ public interface GrayFailureChecks {
         ctx.assumeApplicable(ctx.harness().nodes().size() > 2, "replacing a leader needs at least three servers");
         ctx.assumeDeclared(
                 ctx.effective().survives(Property.EXCLUSION, Fault.NODE_LOSS), "exclusion under " + Fault.NODE_LOSS);
-        List<TestClient> holders = openClients(ctx);
+        List<TestClient> holders = Clients.several(ctx);
         for (int round = 0; round < ctx.rounds(1, 4); round++) {
             // Three times the short lease outlasts an election.
             Map<Lease, Modes> leases = acquireInEachMode(ctx, holders, ctx::requestWithTripleLease);
@@ -58,7 +59,7 @@ public interface GrayFailureChecks {
                     .plusSeconds(1);
             String fault = Fault.NODE_LOSS + ": the leader was frozen for " + Describe.duration(freeze);
             TestClient rival = Clients.connected(ctx);
-            Action resume = NodeLossChecks.inject(
+            Action resume = VerifiedFaults.inject(
                     ctx,
                     Fault.NODE_LOSS,
                     new NodePause(ctx.clock(), List.of(ctx.harness().leader())));
@@ -90,7 +91,7 @@ public interface GrayFailureChecks {
                 "exclusion under " + Fault.CLIENT_PAUSE + " and " + Fault.CLIENT_PARTITION);
         TestClient rival = Clients.connected(ctx);
         for (int round = 0; round < ctx.rounds(1, 4); round++) {
-            List<TestClient> holders = openClients(ctx);
+            List<TestClient> holders = Clients.several(ctx);
             Map<Lease, Modes> leases = acquireInEachMode(ctx, holders, ctx::request);
             // The pauses last from 30% to 60% of the lease, and end together.
             Duration tenth = leases.keySet().iterator().next().duration().dividedBy(10);
@@ -140,14 +141,6 @@ public interface GrayFailureChecks {
         assertExcludedFor(ctx, ctx.serverExpiry().plus(ctx.handoffLimit()), leases, b, fault);
     }
 
-    static List<TestClient> openClients(CheckContext ctx) throws Exception {
-        List<TestClient> clients = new ArrayList<>();
-        for (int i = 0; i < CLIENTS; i++) {
-            clients.add(Clients.connected(ctx));
-        }
-        return clients;
-    }
-
     /** Gives each holder one lock for each of the check's modes. */
     private static Map<Lease, Modes> acquireInEachMode(
             CheckContext ctx, List<TestClient> holders, Function<String, LockRequest> request)
@@ -180,7 +173,7 @@ public interface GrayFailureChecks {
         if (nodes.size() > 2 && ctx.effective().survives(Property.EXCLUSION, Fault.NODE_PARTITION)) {
             Injection partition = new NodePartition(nodes.subList(1, 1 + (nodes.size() - 1) / 2));
             try {
-                return NodeLossChecks.inject(ctx, Fault.NODE_PARTITION, partition);
+                return VerifiedFaults.inject(ctx, Fault.NODE_PARTITION, partition);
             } catch (MissingHook e) {
                 ctx.log("only the clients are partitioned: " + e.getMessage());
             }

@@ -11,6 +11,7 @@ import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.catalog.WithReaders;
 import dev.holdfast.lock.tck.internal.fault.FaultScenario;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.trial.NodeFaultTrial;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -12,6 +12,7 @@ import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;

@@ -13,6 +13,7 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

@@ -10,8 +10,12 @@ import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.catalog.WithReaders;
-import dev.holdfast.lock.tck.internal.checks.InterleavingTrial.Rival;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.InterleavingSweep;
+import dev.holdfast.lock.tck.internal.trial.InterleavingTrial.Rival;
+import dev.holdfast.lock.tck.internal.trial.RequestFault;
+import dev.holdfast.lock.tck.internal.trial.SweptOperation;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -15,6 +15,7 @@ import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.Clients;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

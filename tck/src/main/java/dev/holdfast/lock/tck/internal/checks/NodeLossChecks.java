@@ -1,6 +1,5 @@
 package dev.holdfast.lock.tck.internal.checks;
 
-import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
@@ -31,11 +30,13 @@ import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
-import dev.holdfast.lock.tck.internal.history.HistoryRecorder.Disruption;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
+import dev.holdfast.lock.tck.internal.trial.Scenarios;
+import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -94,7 +95,7 @@ public interface NodeLossChecks {
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(modes.holder(ctx.request(x)));
         Task<Lease> waiter = startWaiter(ctx, w, modes.rival(ctx.request(x)));
-        Action heal = inject(ctx, fault, injection);
+        Action heal = VerifiedFaults.inject(ctx, fault, injection);
         Lease other = b.assertAcquiresAfterRecovery(ctx.newLockName(), injection.name());
         assertTrue(
                 !waiter.isDone() || !held.isHeld(),
@@ -129,7 +130,7 @@ public interface NodeLossChecks {
             TestClient b = ctx.newImpatientClient();
             String x = ctx.newLockName();
             Lease held = a.assertAcquires(modes.holder(ctx.request(x)));
-            Action resume = inject(ctx, Fault.NODE_LOSS, new NodePause(ctx.clock(), minority));
+            Action resume = VerifiedFaults.inject(ctx, Fault.NODE_LOSS, new NodePause(ctx.clock(), minority));
             b.assertReleasesOrRetries(b.assertAcquiresAfterRecovery(ctx.newLockName(), "a minority is paused"));
             boolean kept = held.isHeld();
             resume.run();
@@ -182,7 +183,8 @@ public interface NodeLossChecks {
         long faultStart = ctx.now();
         // The smallest loss that breaks the quorum; with an even number of nodes, that is half of them.
         int lostNodes = nodes.size() - nodes.size() / 2;
-        Action heal = inject(ctx, Fault.SERVER_RESTART, new NodeLoss(ctx.clock(), nodes.subList(0, lostNodes)));
+        Action heal = VerifiedFaults.inject(
+                ctx, Fault.SERVER_RESTART, new NodeLoss(ctx.clock(), nodes.subList(0, lostNodes)));
         ctx.conditions().recordInjection(Condition.QUORUM_LOSS);
         for (String name : List.of(x, y)) {
             try {
@@ -237,11 +239,11 @@ public interface NodeLossChecks {
                         .anyMatch(ctx.effective().exclusion()::contains),
                 "exclusion under NODE_LOSS or NODE_PARTITION");
         List<Modes> allModes = ctx.modes();
-        List<TestClient> clients = GrayFailureChecks.openClients(ctx);
+        List<TestClient> clients = Clients.several(ctx);
         Injection followers = new NodeLoss(ctx.clock(), nodes.subList(nodes.size() / 2, nodes.size()));
         Scenarios attempts = new Scenarios(ctx);
 
-        Action heal = inject(ctx, Fault.SERVER_RESTART, followers, () -> {
+        Action heal = VerifiedFaults.inject(ctx, Fault.SERVER_RESTART, followers, () -> {
             for (TestClient client : clients) {
                 for (Modes modes : allModes) {
                     LockRequest request = modes.holder(ctx.request(ctx.newLockName()));
@@ -271,33 +273,6 @@ public interface NodeLossChecks {
         } catch (LockException e) {
             // The other check of G5 judges the type of the exception.
         }
-    }
-
-    /** Injects the fault, verifies that it is active, and returns an idempotent action that heals it. */
-    static Action inject(CheckContext ctx, Fault fault, Injection injection) throws Exception {
-        return inject(ctx, fault, injection, () -> {});
-    }
-
-    /** Like the other method, and runs an action before the verification, which can outlast a leader's step-down. */
-    static Action inject(CheckContext ctx, Fault fault, Injection injection, Action atOnce) throws Exception {
-        AtomicBoolean healed = new AtomicBoolean();
-        Disruption disruption = ctx.history().beginFault(fault);
-        Action heal = () -> {
-            if (!healed.getAndSet(true)) {
-                injection.heal();
-                disruption.end();
-                ctx.events().healed(injection.name() + ": healed");
-            }
-        };
-        ctx.onCleanup(heal);
-        assertConclusive(!injection.hasStruck(), "not proved: the servers show a fault that was not injected yet");
-        injection.strike(() -> injection);
-        ctx.events().fault(injection.name());
-        atOnce.run();
-        assertConclusive(
-                injection.hasStruck(), "not injected: the servers show nothing of the fault: %s", injection.name());
-        ctx.conditions().recordInjection(Condition.of(fault));
-        return heal;
     }
 
     private static Task<Lease> startWaiter(CheckContext ctx, TestClient w, LockRequest request)

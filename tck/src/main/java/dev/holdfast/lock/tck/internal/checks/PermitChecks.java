@@ -18,6 +18,8 @@ import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.DisturbedCalls;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -15,6 +15,8 @@ import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.JvmResources;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
+import dev.holdfast.lock.tck.internal.trial.ServerEntries;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -12,6 +12,9 @@ import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.BackendDriver;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 

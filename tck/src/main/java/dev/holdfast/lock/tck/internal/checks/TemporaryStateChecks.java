@@ -17,6 +17,7 @@ import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.HistoryRecorder.Disruption;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -15,6 +15,8 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;

@@ -17,6 +17,8 @@ import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
+import dev.holdfast.lock.tck.internal.trial.Processes;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
 import dev.holdfast.lock.tck.process.WallClock;

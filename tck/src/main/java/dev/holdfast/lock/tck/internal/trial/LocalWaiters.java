@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockEvent;
@@ -15,19 +15,20 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** Starts callers that wait for a lock, and sets up handoffs between callers of the same client. */
-final class LocalWaiters {
+public final class LocalWaiters {
     /** Outlasts any check step that keeps a waiter waiting. */
-    static final Duration WAIT = Duration.ofSeconds(20);
+    public static final Duration WAIT = Duration.ofSeconds(20);
 
     private LocalWaiters() {}
 
     /** Starts a task that acquires a busy lock through the client, and returns once the task is waiting or done. */
-    static <T> Task<T> start(CheckContext ctx, TestClient client, Callable<T> acquire) throws InterruptedException {
+    public static <T> Task<T> start(CheckContext ctx, TestClient client, Callable<T> acquire)
+            throws InterruptedException {
         return untilWaiting(ctx, client, () -> ctx.startTask("a waiter of " + client, acquire), Task::isDone);
     }
 
     /** Starts an asynchronous call for a busy lock, and returns once the call is waiting or done. */
-    static CompletableFuture<Lease> startAsync(CheckContext ctx, TestClient client, LockRequest request)
+    public static CompletableFuture<Lease> startAsync(CheckContext ctx, TestClient client, LockRequest request)
             throws InterruptedException {
         return untilWaiting(ctx, client, () -> client.acquireAsync(request), CompletableFuture::isDone);
     }
@@ -51,7 +52,7 @@ final class LocalWaiters {
     }
 
     /** Releases the lease while another caller of the same client waits for it, and returns that caller's lease. */
-    static Lease handOff(CheckContext ctx, TestClient client, Lease held, LockRequest next) throws Exception {
+    public static Lease handOff(CheckContext ctx, TestClient client, Lease held, LockRequest next) throws Exception {
         Task<Lease> waiter =
                 start(ctx, client, () -> client.assertAcquiresWithin(WAIT, next, "the previous holder released it"));
         client.assertReleases(held);

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
@@ -30,7 +30,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * Calls a backend directly. It never renews by itself, but renews on demand at times when a client would not: right
  * after the grant, or after the lease has ended.
  */
-final class BackendDriver implements LockDriver {
+public final class BackendDriver implements LockDriver {
     private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
     private final CheckContext ctx;
@@ -59,7 +59,7 @@ final class BackendDriver implements LockDriver {
     }
 
     /** Opens a client whose monotonic clock is ahead by the given time. An adapter gets an ordinary client. */
-    static TestClient newClient(CheckContext ctx, Duration ahead) throws Exception {
+    public static TestClient newClient(CheckContext ctx, Duration ahead) throws Exception {
         if (ctx.isAdapter()) {
             return Clients.connected(ctx, Clients.LONG_TIMEOUT);
         }

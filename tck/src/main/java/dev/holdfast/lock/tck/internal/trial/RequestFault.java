@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
@@ -7,7 +7,7 @@ import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
 
 /** The faults that an {@link InterleavingSweep} injects at each request, which leave its outcome unknown. */
-enum RequestFault {
+public enum RequestFault {
     /** Discards the held request, so that the servers never execute it. */
     RESET("was hit by a connection reset", Condition.CONNECTION_RESET) {
         @Override

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.Scope;
@@ -6,7 +6,7 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.process.History;
 
 /** A lock holder that a check can crash or pause. It is a separate process if the backend allows that. */
-interface Victim {
+public interface Victim {
     /** Acquires the lock with the short lease, and returns its token, or 0 if the backend has no tokens. */
     long acquire(LockRequest request) throws Exception;
 

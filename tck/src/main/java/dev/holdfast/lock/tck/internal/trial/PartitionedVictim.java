@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
@@ -37,14 +37,14 @@ final class PartitionedVictim implements Victim {
     @Override
     public String crash() throws Exception {
         client.partition();
-        ClientFaultChecks.assertFaultIsActive(ctx, client);
+        VerifiedFaults.assertActive(ctx, client);
         return "simulated crash: no traffic from the holder arrives any more";
     }
 
     @Override
     public String pause() throws Exception {
         client.partition();
-        ClientFaultChecks.assertFaultIsActive(ctx, client);
+        VerifiedFaults.assertActive(ctx, client);
         return "simulated pause: no traffic from the holder arrives for longer than its lease";
     }
 

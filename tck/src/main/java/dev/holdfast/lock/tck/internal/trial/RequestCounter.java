@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -10,7 +10,7 @@ import java.util.function.BooleanSupplier;
  * Lets a check act once a client has sent a request. On a route that cannot count requests, the check sleeps for an
  * estimate instead of being skipped.
  */
-final class RequestCounter {
+public final class RequestCounter {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(1);
 
     private final CheckContext ctx;
@@ -24,7 +24,7 @@ final class RequestCounter {
     }
 
     /** Starts counting, until the route delivers or heals. Call it before a request is delayed. */
-    static RequestCounter start(CheckContext ctx, TestClient client) {
+    public static RequestCounter start(CheckContext ctx, TestClient client) {
         try {
             client.route().holdRequestsAfter(Integer.MAX_VALUE, false);
             return new RequestCounter(ctx, client, true);
@@ -34,12 +34,12 @@ final class RequestCounter {
     }
 
     /** Returns the number of requests so far. */
-    int seen() {
+    public int seen() {
         return counts ? client.route().requestsSeen() : 0;
     }
 
     /** Waits until the route has seen more than {@code count} requests, or until no further request is expected. */
-    void awaitMoreThan(int count, BooleanSupplier noneExpected, Duration estimate) throws InterruptedException {
+    public void awaitMoreThan(int count, BooleanSupplier noneExpected, Duration estimate) throws InterruptedException {
         if (!counts) {
             ctx.sleep(estimate);
             return;

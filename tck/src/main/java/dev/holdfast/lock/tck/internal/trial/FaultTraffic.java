@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
@@ -43,7 +43,7 @@ final class FaultTraffic {
     /** Connects the clients and starts their calls. */
     void start(List<Modes> allModes) throws Exception {
         List<TestClient> lasting = new ArrayList<>();
-        for (int i = 0; i < GrayFailureChecks.CLIENTS; i++) {
+        for (int i = 0; i < Clients.SEVERAL; i++) {
             lasting.add(Clients.connected(ctx, ctx.harness().lasting().toArray(String[]::new)));
         }
         clients.addAll(lasting);

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -8,18 +8,18 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Runs independent scenarios of one check concurrently, because they spend most of their time waiting. */
-final class Scenarios {
+public final class Scenarios {
     /** A safeguard only: each step of a scenario has its own limit. */
     private static final Duration LIMIT = Duration.ofMinutes(5);
 
     private final CheckContext ctx;
     private final List<Task<?>> tasks = new ArrayList<>();
 
-    Scenarios(CheckContext ctx) {
+    public Scenarios(CheckContext ctx) {
         this.ctx = ctx;
     }
 
-    void start(String description, Action scenario) {
+    public void start(String description, Action scenario) {
         tasks.add(ctx.startTask(description, () -> {
             scenario.run();
             return description;
@@ -27,7 +27,7 @@ final class Scenarios {
     }
 
     /** Waits for all scenarios, and then throws the failure of the first one that was started and failed. */
-    void await() throws Exception {
+    public void await() throws Exception {
         for (Task<?> task : tasks) {
             task.assertEndsWithin(LIMIT);
         }

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.Semaphore;
 
 /** Starts and drives lock clients in separate JVMs. */
-final class Processes {
+public final class Processes {
     /**
      * Starting a JVM takes seconds of CPU time. More starts than processors would delay the renewals of other checks,
      * and a check that waits here can often reuse the JVM of one that has ended.
@@ -30,11 +30,11 @@ final class Processes {
 
     private Processes() {}
 
-    static TakerProcess start(CheckContext ctx, String label, History history) throws Exception {
+    public static TakerProcess start(CheckContext ctx, String label, History history) throws Exception {
         return start(ctx, label, history, Map.of());
     }
 
-    static TakerProcess start(CheckContext ctx, String label, History history, Map<String, String> environment)
+    public static TakerProcess start(CheckContext ctx, String label, History history, Map<String, String> environment)
             throws Exception {
         assumeSupported(ctx);
         TakerProcess process;
@@ -58,17 +58,17 @@ final class Processes {
         return process;
     }
 
-    static void assumeSupported(CheckContext ctx) {
+    public static void assumeSupported(CheckContext ctx) {
         ctx.assumeApplicable(ctx.effective().scope() != Scope.PROCESS, "the scope is one process");
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "another process needs real time");
     }
 
-    static TakerProcess.Grant assertAcquires(CheckContext ctx, TakerProcess process, String name, Duration wait)
+    public static TakerProcess.Grant assertAcquires(CheckContext ctx, TakerProcess process, String name, Duration wait)
             throws Exception {
         return assertAcquires(ctx, process, name, wait, false);
     }
 
-    static TakerProcess.Grant assertAcquires(
+    public static TakerProcess.Grant assertAcquires(
             CheckContext ctx, TakerProcess process, String name, Duration wait, boolean shared) throws Exception {
         process.send((shared ? "shared " : "acquire ") + name + " " + wait.toMillis() + " "
                 + ctx.lease().toMillis());
@@ -81,7 +81,7 @@ final class Processes {
     }
 
     /** Lets the process renew an unused lock. Its first renewal is as slow as its first request, and may come too late. */
-    static void warmUpRenewal(CheckContext ctx, TakerProcess process) throws Exception {
+    public static void warmUpRenewal(CheckContext ctx, TakerProcess process) throws Exception {
         String name = ctx.newLockName();
         assertAcquires(ctx, process, name, LocalWaiters.WAIT);
         long renewedAfter = process.promisedUntil(name) + ctx.lease().toNanos() / 10;
@@ -92,7 +92,7 @@ final class Processes {
     }
 
     /** Asserts that the process still holds a renewed lease. An expiry is a timeout, because a stall can cause it too. */
-    static void assertHolds(TakerProcess process, String name, String situation) throws Exception {
+    public static void assertHolds(TakerProcess process, String name, String situation) throws Exception {
         if (process.state(name).equals(HELD)) {
             return;
         }
@@ -105,7 +105,7 @@ final class Processes {
     }
 
     /** Makes each process acquire and release the lock this many times. */
-    static void contend(List<TakerProcess> processes, String x, int rounds) throws Exception {
+    public static void contend(List<TakerProcess> processes, String x, int rounds) throws Exception {
         // Run one warm-up round first. It is so slow that one process could otherwise finish before the other starts.
         for (int part : List.of(1, rounds - 1)) {
             for (TakerProcess process : processes) {

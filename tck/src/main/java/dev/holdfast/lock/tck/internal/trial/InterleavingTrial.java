@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
@@ -31,14 +31,14 @@ import org.jspecify.annotations.Nullable;
  * One interleaving: holds back a request of a client's operation, lets a rival take the lock, delivers the request, and
  * checks exclusion, token order and expiry. A third client, the witness, shows what the servers then grant.
  */
-final class InterleavingTrial {
+public final class InterleavingTrial {
     /** The time for the servers to execute requests whose responses the client does not wait for. */
     static final Duration SETTLE = Duration.ofMillis(30);
 
     private static final String DELIVERED = "the request was delivered";
 
     /** What the rival does while the request is held back. */
-    enum Rival {
+    public enum Rival {
         /** Waits until the lock is free, and holds it with a longer lease than the client's. */
         WAITS,
         /** Waits until the lock is free, and releases it again before the delivery. */

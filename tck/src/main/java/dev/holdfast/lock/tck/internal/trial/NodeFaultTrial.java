@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
@@ -33,7 +33,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * <p>Each round has a new rival. An older client may still use the stale leader, and would reject a fallen token (rule
  * F5) before the history records it.
  */
-final class NodeFaultTrial {
+public final class NodeFaultTrial {
     private static final int RIVALS_PER_RECOVERY = 10;
 
     /** No trial starts after this time, so that a long recovery time does not exhaust the check's limit. */
@@ -51,7 +51,7 @@ final class NodeFaultTrial {
         backend = (BackendDriver) backendClient.driver();
     }
 
-    static void run(FaultScenario scenario, Fault fault) throws Exception {
+    public static void run(FaultScenario scenario, Fault fault) throws Exception {
         CheckContext ctx = scenario.context();
         long from = ctx.now();
         for (Injection injection : injections(ctx, fault)) {
@@ -94,7 +94,7 @@ final class NodeFaultTrial {
         scenario.beginFault(injection.name() + " while clients acquire and renew", claims);
         traffic.start(claims.sharedLocks() ? ctx.modes() : List.of(Modes.EXCLUSIVE));
         Lease unrenewed = backendClient.assertAcquiresAfterRecovery(ctx.newLockName(), "the lock is unused");
-        Action heal = NodeLossChecks.inject(ctx, fault, injection, traffic::onStrike);
+        Action heal = VerifiedFaults.inject(ctx, fault, injection, traffic::onStrike);
 
         // A response does not prove that the election is over, because an isolated leader may have sent it.
         Duration period = fault == Fault.NODE_PARTITION ? ctx.harness().recovery() : Duration.ZERO;

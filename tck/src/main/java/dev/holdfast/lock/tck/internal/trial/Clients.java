@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
@@ -6,21 +6,25 @@ import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
 /** Opens clients for checks that use many of them at once, which can slow down the servers and the test JVM. */
-final class Clients {
+public final class Clients {
     /** An operation timeout for clients whose speed is not under test. */
-    static final String LONG_TIMEOUT = "operation-timeout=5s";
+    public static final String LONG_TIMEOUT = "operation-timeout=5s";
 
     /** Lets an operation of four round trips end within a timeout of 2 s, which does not grow with the lease. */
     private static final Duration MAX_LATENCY = Duration.ofMillis(200);
 
+    /** Clients choose their server, so several are needed to have one on each. */
+    static final int SEVERAL = 4;
+
     private Clients() {}
 
     /** Returns the one-way latency of a client on a slow network. */
-    static Duration latency(CheckContext ctx) {
+    public static Duration latency(CheckContext ctx) {
         return Collections.min(List.of(ctx.lease().dividedBy(10), MAX_LATENCY));
     }
 
@@ -28,7 +32,7 @@ final class Clients {
      * Returns the latency for a holder that must keep renewing the short lease. A renewal must take less than half of the
      * lease, because it counts from before its request and the next one follows it. Four round trips leave that room.
      */
-    static Duration renewableLatency(CheckContext ctx) {
+    public static Duration renewableLatency(CheckContext ctx) {
         return Collections.min(List.of(ctx.lease().dividedBy(20), MAX_LATENCY));
     }
 
@@ -37,7 +41,7 @@ final class Clients {
      * instance, its adapter needs one instance for each length. A race between two acquisitions of one client must
      * then also run with equal leases.
      */
-    static boolean ownerMayDependOnLease(CheckContext ctx) {
+    public static boolean ownerMayDependOnLease(CheckContext ctx) {
         return ctx.isAdapter() && !ctx.isAdapter(LockKind.WATCHDOG) && !ctx.isAdapter(LockKind.SESSION);
     }
 
@@ -47,7 +51,7 @@ final class Clients {
     }
 
     /** Opens a client and establishes its connections. Timeouts are retried, because setup is not under test. */
-    static TestClient connected(CheckContext ctx, String... options) throws Exception {
+    public static TestClient connected(CheckContext ctx, String... options) throws Exception {
         long from = ctx.now();
         while (true) {
             try {
@@ -63,5 +67,13 @@ final class Clients {
                 ctx.sleep(CheckContext.SHORT_WAIT);
             }
         }
+    }
+
+    public static List<TestClient> several(CheckContext ctx) throws Exception {
+        List<TestClient> clients = new ArrayList<>();
+        for (int i = 0; i < SEVERAL; i++) {
+            clients.add(connected(ctx));
+        }
+        return clients;
     }
 }

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
@@ -17,22 +17,22 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
 /** Disturbs an acquire call at each of its requests and responses in turn, and checks that it leaves nothing held. */
-final class DisturbedCalls {
+public final class DisturbedCalls {
     private static final Duration ONE_WAY = Duration.ofMillis(30);
     private static final int MAX_TRIALS = 40;
 
     private DisturbedCalls() {}
 
     /** A call in progress, which releases the lease if it gets one, and the action that disturbs it. */
-    record Call(CompletableFuture<?> ended, Runnable disturbance) {}
+    public record Call(CompletableFuture<?> ended, Runnable disturbance) {}
 
     /** Starts a call. */
-    interface Caller {
+    public interface Caller {
         Call start(TestClient client, LockRequest request);
     }
 
     /** Returns a caller that blocks on a thread of its own. */
-    static Caller blocking(CheckContext ctx, BiConsumer<TestClient, Task<?>> disturbance) {
+    public static Caller blocking(CheckContext ctx, BiConsumer<TestClient, Task<?>> disturbance) {
         return (client, request) -> {
             Task<?> task = ctx.startTask(
                     client + "'s caller", () -> client.tryAcquire(request).map(client::release));
@@ -41,7 +41,7 @@ final class DisturbedCalls {
     }
 
     /** Disturbs each call one network delay later than the last, until the calls end first. */
-    static void sweep(CheckContext ctx, int permits, String disturbed, Caller caller) throws Exception {
+    public static void sweep(CheckContext ctx, int permits, String disturbed, Caller caller) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         boolean endedFirst = false;

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
@@ -14,26 +14,26 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /** Observes a lease: when it is renewed, and whether the servers keep its lock for as long as it is valid. */
-final class LeaseProbe {
+public final class LeaseProbe {
     private static final Duration MIN_INTERVAL = Duration.ofMillis(10);
 
     private LeaseProbe() {}
 
     /** Returns a condition that becomes true when a renewal has extended the lease, or the lease has ended. */
-    static BooleanSupplier renewedOrLost(CheckContext ctx, Lease lease) {
+    public static BooleanSupplier renewedOrLost(CheckContext ctx, Lease lease) {
         // This order of the clock readings keeps a stall between them from looking like a renewal.
         long end = lease.remaining().toNanos() + ctx.now();
         return () -> ctx.now() + lease.remaining().toNanos() - end > MIN_INTERVAL.toNanos() || !lease.isHeld();
     }
 
     /** Makes one attempt, which may be granted only if the lease has ended. {@code fault} describes the situation. */
-    static void assertExcludes(CheckContext ctx, Lease held, TestClient rival, String fault)
+    public static void assertExcludes(CheckContext ctx, Lease held, TestClient rival, String fault)
             throws InterruptedException {
         assertExcludes(ctx, Modes.EXCLUSIVE, held, rival, fault);
     }
 
     /** Like the other method, with an attempt in the mode of the party that does not own the lease. */
-    static void assertExcludes(CheckContext ctx, Modes modes, Lease held, TestClient rival, String fault)
+    public static void assertExcludes(CheckContext ctx, Modes modes, Lease held, TestClient rival, String fault)
             throws InterruptedException {
         Optional<Lease> next;
         try {
@@ -55,13 +55,13 @@ final class LeaseProbe {
     }
 
     /** Repeats {@link #assertExcludes}, more often toward the end of a lease that is no longer renewed. */
-    static void assertExcludesUntilItEnds(CheckContext ctx, Lease held, TestClient rival, String fault)
+    public static void assertExcludesUntilItEnds(CheckContext ctx, Lease held, TestClient rival, String fault)
             throws InterruptedException {
         assertExcludesUntilItEnds(ctx, Modes.EXCLUSIVE, held, rival, fault);
     }
 
-    static void assertExcludesUntilItEnds(CheckContext ctx, Modes modes, Lease held, TestClient rival, String fault)
-            throws InterruptedException {
+    public static void assertExcludesUntilItEnds(
+            CheckContext ctx, Modes modes, Lease held, TestClient rival, String fault) throws InterruptedException {
         while (held.isHeld()) {
             assertExcludes(ctx, modes, held, rival, fault);
             ctx.sleep(held.remaining().dividedBy(2).plus(MIN_INTERVAL));
@@ -72,7 +72,7 @@ final class LeaseProbe {
      * Asserts that a caller without a wait gets a lock whose dead holder's lease is due to have expired. A slow server
      * may expire the lease late, so the attempt is repeated, each time by a client that has never seen the lock.
      */
-    static void assertFreeForNewClient(CheckContext ctx, String name) throws Exception {
+    public static void assertFreeForNewClient(CheckContext ctx, String name) throws Exception {
         Duration limit = ctx.serverExpiry().plus(ctx.harness().recovery()).plus(ctx.livenessAllowance());
         long from = ctx.now();
         while (true) {

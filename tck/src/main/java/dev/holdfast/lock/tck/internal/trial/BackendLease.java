@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckContext.CLEANUP_LIMIT;
 
@@ -15,7 +15,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
 /** An election whose body runs until it is interrupted, and can linger after that. */
-final class Candidate {
+public final class Candidate {
     private static final Duration FOREVER = Duration.ofDays(1);
 
     private final CheckContext ctx;
@@ -26,7 +26,7 @@ final class Candidate {
     private volatile CompletableFuture<Boolean> mayReturn = CompletableFuture.completedFuture(true);
 
     /** Starts to campaign, at most until the check ends. */
-    Candidate(CheckContext ctx, TestClient client, LockRequest request) {
+    public Candidate(CheckContext ctx, TestClient client, LockRequest request) {
         this.ctx = ctx;
         this.client = client;
         Consumer<Lease> recorder = client.beginCall(request);
@@ -47,36 +47,37 @@ final class Candidate {
     }
 
     /** Starts a candidate for a busy lock, and returns once it waits. */
-    static Candidate follower(CheckContext ctx, TestClient client, LockRequest request) throws InterruptedException {
+    public static Candidate follower(CheckContext ctx, TestClient client, LockRequest request)
+            throws InterruptedException {
         return LocalWaiters.untilWaiting(ctx, client, () -> new Candidate(ctx, client, request), c -> c.terms() > 0);
     }
 
     /** Keeps an interrupted body running until {@link #letReturn()}. */
-    void linger() {
+    public void linger() {
         mayReturn = new CompletableFuture<>();
     }
 
-    void letReturn() {
+    public void letReturn() {
         mayReturn.complete(true);
     }
 
     /** Returns the number of terms that have begun. */
-    int terms() {
+    public int terms() {
         return terms.size();
     }
 
-    boolean leads() {
+    public boolean leads() {
         return election.leadership().isPresent();
     }
 
     /** Waits until the term with this number, counted from 1, has begun, and returns its lease. */
-    Lease awaitTerm(int number, String reason) throws InterruptedException {
+    public Lease awaitTerm(int number, String reason) throws InterruptedException {
         ctx.timing()
                 .waitUntil(client + " leads, because " + reason, ctx.harness().recovery(), () -> terms() >= number);
         return terms.get(number - 1);
     }
 
-    void awaitInterrupt(Lease term, String reason) throws InterruptedException {
+    public void awaitInterrupt(Lease term, String reason) throws InterruptedException {
         ctx.timing()
                 .waitUntil(
                         client + "'s body is interrupted, because " + reason,
@@ -85,7 +86,7 @@ final class Candidate {
     }
 
     /** Closes the election on another thread, because closing waits for the body. */
-    Task<?> close() {
+    public Task<?> close() {
         return ctx.startTask(client + " closes its election", () -> {
             election.close();
             return election;

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 

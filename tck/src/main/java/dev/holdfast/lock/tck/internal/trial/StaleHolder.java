@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertEquals;
@@ -22,19 +22,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /** A holder that is partitioned until a rival has its lock, and then comes back and acts on its ended lease. */
-final class StaleHolder {
+public final class StaleHolder {
     /** Allows for a lock that rounds its lease up. */
     private static final Duration TWIN_WAIT = Duration.ofSeconds(5);
 
     /** Who holds the lock when the stale holder acts. */
-    enum Next {
+    public enum Next {
         RIVAL,
         /** The rival has come and gone, and another caller of the stale holder's own client has the lock. */
         OWN_CLIENT,
         /** Like {@link #OWN_CLIENT}, with equal leases; see {@link Clients#ownerMayDependOnLease}. */
         OWN_CLIENT_AND_LEASE;
 
-        static List<Next> of(CheckContext ctx) {
+        public static List<Next> of(CheckContext ctx) {
             return Clients.ownerMayDependOnLease(ctx) ? List.of(values()) : List.of(RIVAL, OWN_CLIENT);
         }
     }
@@ -45,7 +45,7 @@ final class StaleHolder {
     private final String name;
 
     /** The rival must not be disturbed, and may be shared with other scenarios. */
-    StaleHolder(CheckContext ctx, TestClient rival) throws Exception {
+    public StaleHolder(CheckContext ctx, TestClient rival) throws Exception {
         this.ctx = ctx;
         this.rival = rival;
         client = Clients.connected(ctx);
@@ -53,7 +53,7 @@ final class StaleHolder {
     }
 
     /** Checks that a release after the end of the lease spares the next holder. */
-    void release(Next next, TestClient witness) throws InterruptedException {
+    public void release(Next next, TestClient witness) throws InterruptedException {
         Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
@@ -65,7 +65,7 @@ final class StaleHolder {
     }
 
     /** Checks that a renewal after the end of the lease neither takes the lock back nor changes the next lease. */
-    void renew(Next next, TestClient witness) throws InterruptedException {
+    public void renew(Next next, TestClient witness) throws InterruptedException {
         Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
@@ -79,7 +79,7 @@ final class StaleHolder {
     }
 
     /** Checks that closing the client, without a release, spares the next holder. */
-    void close(TestClient witness) throws InterruptedException {
+    public void close(TestClient witness) throws InterruptedException {
         acquire(Next.RIVAL);
         Lease held = replace(Next.RIVAL).orElseThrow();
         beginStaleCall(ctx, name, Condition.STALE_UNLOCK);
@@ -92,7 +92,7 @@ final class StaleHolder {
      * Checks a stale release between two new processes that have made the same calls. An owner ID that is unique only
      * within a JVM, such as a counter or a thread ID, is then the same in both.
      */
-    static void releaseInTwinProcess(CheckContext ctx, TestClient witness) throws Exception {
+    public static void releaseInTwinProcess(CheckContext ctx, TestClient witness) throws Exception {
         History history = new History();
         // A process with its own environment never reuses a JVM.
         Map<String, String> environment = Map.of("HOLDFAST_TCK_TWIN", "true");

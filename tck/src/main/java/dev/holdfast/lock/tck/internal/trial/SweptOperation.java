@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /** The operations whose requests an {@link InterleavingSweep} holds back one by one. */
-enum SweptOperation {
+public enum SweptOperation {
     ACQUIRE("an acquire") {
         @Override
         BooleanSupplier start(InterleavingTrial trial) {

@@ -1,14 +1,14 @@
-package dev.holdfast.lock.tck.internal.checks;
+package dev.holdfast.lock.tck.internal.trial;
 
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
-import dev.holdfast.lock.tck.internal.checks.InterleavingTrial.Plan;
-import dev.holdfast.lock.tck.internal.checks.InterleavingTrial.Rival;
 import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.InterleavingTrial.Plan;
+import dev.holdfast.lock.tck.internal.trial.InterleavingTrial.Rival;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A request is a write on a TCP connection, so the sweep works for any protocol, also an encrypted one. The cost is
  * redundant trials for heartbeats and control frames.
  */
-final class InterleavingSweep {
+public final class InterleavingSweep {
     /** A pipeline saves requests, so the quick profile splits only the requests of operations that send few. */
     private static final int FEW_REQUESTS = 3;
 
@@ -63,7 +63,7 @@ final class InterleavingSweep {
         }
     }
 
-    InterleavingSweep(CheckContext ctx, RequestFault... faults) throws Exception {
+    public InterleavingSweep(CheckContext ctx, RequestFault... faults) throws Exception {
         this.ctx = ctx;
         this.faults = List.of(faults);
         // An adapter may have one connection, on which a call that blocks behind a transaction would stop all trials.
@@ -71,7 +71,7 @@ final class InterleavingSweep {
     }
 
     /** Plans a trial for each request of the operation, each of the rivals or faults, and each of the check's modes. */
-    InterleavingSweep add(SweptOperation operation, Rival... rivals) throws Exception {
+    public InterleavingSweep add(SweptOperation operation, Rival... rivals) throws Exception {
         for (Modes modes : ctx.modes()) {
             add(modes, operation, rivals);
         }
@@ -109,7 +109,7 @@ final class InterleavingSweep {
     }
 
     /** Runs the planned trials, and fails with the first one that found a violation. */
-    void run() throws Exception {
+    public void run() throws Exception {
         Scenarios scenarios = new Scenarios(ctx);
         List<InterleavingTrial> trials = new ArrayList<>();
         // A defect that also shows without readers is reported in its simpler form.
