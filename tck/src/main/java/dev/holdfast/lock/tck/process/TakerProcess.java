@@ -1,5 +1,6 @@
 package dev.holdfast.lock.tck.process;
 
+import dev.holdfast.lock.tck.internal.history.ChildStalled;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -104,10 +105,11 @@ public final class TakerProcess implements AutoCloseable {
     public String answer(Duration limit) throws InterruptedException {
         String line = responses.poll(limit.toMillis(), TimeUnit.MILLISECONDS);
         if (line == null || line.equals(TakerJvm.END)) {
-            throw new IllegalStateException("process " + processName + " sent no response within " + limit
-                    + (line == null
-                            ? ""
-                            : " " + TakerJvm.END + (process.isAlive() ? "" : ", status " + process.exitValue())));
+            String message = "process " + processName + " sent no response within " + limit;
+            throw line == null
+                    ? new ChildStalled(message)
+                    : new IllegalStateException(message + " " + TakerJvm.END
+                            + (process.isAlive() ? "" : ", status " + process.exitValue()));
         }
         busy = line.startsWith("hold ");
         IllegalArgumentException failure = repeatedId;
@@ -120,8 +122,8 @@ public final class TakerProcess implements AutoCloseable {
     private void expect(String line, Duration limit) throws InterruptedException {
         String response = answer(limit);
         if (!response.equals(line)) {
-            throw new IllegalStateException(
-                    "process " + processName + " responded \"" + response + "\" instead of \"" + line + "\"");
+            throw unexpected(
+                    response, "process " + processName + " responded \"" + response + "\" instead of \"" + line + "\"");
         }
     }
 
@@ -158,7 +160,7 @@ public final class TakerProcess implements AutoCloseable {
     public static Grant grant(String response) {
         String[] words = response.split(" ", -1);
         if (!words[0].equals("granted")) {
-            throw new IllegalStateException("not a grant: " + response);
+            throw unexpected(response, "not a grant: " + response);
         }
         return new Grant(words[1], token(words[2]));
     }
@@ -201,9 +203,14 @@ public final class TakerProcess implements AutoCloseable {
                 return;
             }
             if (!line.startsWith("hold ")) {
-                throw new IllegalStateException("process " + processName + ": " + line);
+                throw unexpected(line, "process " + processName + ": " + line);
             }
         }
+    }
+
+    private static IllegalStateException unexpected(String response, String message) {
+        ChildStalled.throwIfUnavailable(response, message);
+        return new IllegalStateException(message);
     }
 
     private static OptionalLong token(String text) {

@@ -4,7 +4,6 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectNeste
 
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Profile;
-import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
@@ -27,13 +26,16 @@ final class CheckRunner {
     /** Appears in the message of a check that noticed that it could not reach a result. */
     static final String INCONCLUSIVE = " could not be checked: ";
 
+    /** Appears in the message of a check in which an operation was late. */
+    static final String TIMED_OUT = " was being checked when an operation timed out: ";
+
     private static final String PREFIX = "required_";
 
     private CheckRunner() {}
 
     /** Returns whether a check stated its failure, as opposed to having crashed. */
     static boolean isFinding(String message) {
-        return message.contains(VIOLATION) || message.contains(INCONCLUSIVE) || message.contains(CheckResult.TIMED_OUT);
+        return message.contains(VIOLATION) || message.contains(INCONCLUSIVE) || message.contains(TIMED_OUT);
     }
 
     static List<String> allChecks() {

@@ -14,7 +14,6 @@ import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.LockProviderTck;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
-import dev.holdfast.lock.tck.internal.report.CheckResult;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -85,7 +84,7 @@ abstract class RealTimeKillSupport {
                         .values())
                 .singleElement()
                 .satisfies(text -> assertThat(text)
-                        .containsAnyOf(CheckRunner.VIOLATION, CheckResult.TIMED_OUT)
+                        .containsAnyOf(CheckRunner.VIOLATION, CheckRunner.TIMED_OUT)
                         .containsAnyOf(messages));
     }
 

@@ -13,6 +13,7 @@ import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Failure;
+import dev.holdfast.lock.tck.internal.report.Finding;
 import dev.holdfast.lock.tck.internal.report.Headline;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
@@ -39,7 +40,7 @@ class StalledBackendTest {
             assertThat(console).containsOnlyOnce("Harness.lease()");
             assertThat(console.lines().dropWhile(line -> !line.contains("] Timed out: ")))
                     .hasSameSizeAs(report.failures().stream()
-                            .filter(failure -> failure.result().detail().contains(CheckResult.TIMED_OUT))
+                            .filter(failure -> failure.result().finding().kind() == Finding.Kind.TIMEOUT)
                             .toList())
                     .isNotEmpty()
                     .allMatch(line -> line.matches("\\[liveness] Timed out: \\w+: .+"));

@@ -9,6 +9,7 @@ import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
+import dev.holdfast.lock.tck.internal.report.Finding;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.nodes.Node;
@@ -71,7 +72,8 @@ class SlowProcessIT {
     private static void assertTimedOut(Report report, String observation) {
         assertThat(report.failures()).singleElement().satisfies(failure -> {
             assertThat(failure.label()).isEqualTo("liveness");
-            assertThat(failure.result().detail()).contains(CheckResult.TIMED_OUT, observation);
+            assertThat(failure.result().finding().kind()).isEqualTo(Finding.Kind.TIMEOUT);
+            assertThat(failure.result().finding().observation()).contains(observation);
         });
     }
 

@@ -56,7 +56,7 @@ public interface CrossProcessChecks {
 
         Lease own = a.assertAcquiresWithin(
                 ctx.serverExpiry(), ctx.requestWithDefaultLease(x), "the other process has released it");
-        String response = process.acquire(x, CheckContext.RESPONSE_LIMIT, ctx.lease());
+        String response = Processes.assertAvailable(process.acquire(x, CheckContext.RESPONSE_LIMIT, ctx.lease()));
         assertTrue(
                 response.equals("busy"),
                 "another process got \"%s\" while A holds it: %s",
@@ -154,7 +154,7 @@ public interface CrossProcessChecks {
         contender.sendAcquire(x, wait, ctx.lease());
         observer.send("sample " + x + " " + ctx.rounds(200, 1000));
         fault.inject(holder, x);
-        String response = contender.finishAcquire(x, wait);
+        String response = Processes.assertAvailable(contender.finishAcquire(x, wait));
         ctx.log("Q requested " + x + ": " + response);
         assertTrue(response.startsWith("granted"), "Q waited for %s, which its holder had lost: %s", x, response);
         if (contender.promisedUntil(x) - ctx.now() < ctx.lease().dividedBy(2).toNanos()) {

@@ -50,7 +50,7 @@ public interface EnvironmentChecks {
         // A long lease, where the backend offers one, so that the slow start of a process cannot end it.
         Duration lease = ctx.requestWithTripleLease("any").lease();
         String name = ctx.newLockName() + suffix;
-        String response = process.acquire(name, LocalWaiters.WAIT, lease);
+        String response = Processes.assertAvailable(process.acquire(name, LocalWaiters.WAIT, lease));
         assertTrue(response.startsWith("granted"), "P requested %s, which was free: %s", name, response);
         if (a.tryAcquire(ctx.request(name)).isPresent()) {
             assertTrue(!process.state(name).equals("HELD"), "%s was granted %s while P holds it", a, name);

@@ -137,7 +137,7 @@ public interface WallClockChecks {
             // This comes first, because the rival is rightly granted a lock whose lease has expired.
             Processes.assertHolds(process, x, "its wall clock had jumped by " + by);
             rival.get(Duration.ZERO);
-            assertEquals("the result of a wait across a wall clock jump", "busy", response);
+            assertEquals("the result of a wait across a wall clock jump", "busy", Processes.assertAvailable(response));
             ctx.timing().assertNotBefore("the wait ended", from, to, limit);
             ctx.timing()
                     .assertWithin("its wait of " + Describe.duration(limit), from, to, limit.plus(CheckContext.SLACK));
@@ -148,7 +148,7 @@ public interface WallClockChecks {
         jump(ctx, clock, Duration.ofHours(1));
         long freed = ctx.now();
         a.assertReleases(held);
-        String response = process.answer(Duration.ofSeconds(21));
+        String response = Processes.assertAvailable(process.answer(Duration.ofSeconds(21)));
         assertTrue(response.startsWith("granted"), "A released %s, but a waiting process got \"%s\"", y, response);
         ctx.timing().assertWithin("granting the lock after its release", freed, ctx.now(), ctx.handoffLimit());
         Processes.assertHolds(process, x, "its wall clock had jumped three times");

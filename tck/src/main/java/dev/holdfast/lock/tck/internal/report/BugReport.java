@@ -7,11 +7,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -30,12 +27,6 @@ public record BugReport(
         List<String> heldRequests,
         Map<String, String> versions,
         String command) {
-    private static final String OBSERVED = "  observed: ";
-
-    /** Splits {@link CheckResult#detail()} into its rules and its observation. A setup problem has no sections. */
-    private static final Pattern SECTIONS =
-            Pattern.compile("(?s)(.*?)\n(?:" + OBSERVED + "(.*?)\n)?  (?:evidence: |events:\n).*");
-
     /**
      * Builds the report from all events of the check.
      *
@@ -49,7 +40,7 @@ public record BugReport(
             String command) {
         Optional<Evidence> evidence = failure.evidence();
         String lock = evidence.map(found -> found.lock().name())
-                .or(() -> LockEvents.namedIn(observation(failure)))
+                .or(() -> LockEvents.namedIn(failure.result().finding().observation()))
                 .orElse(null);
         Set<String> delayed = lock == null ? Set.of() : failure.trials().delayedClients(lock);
         List<Event> ofLock = lock == null ? all : LockEvents.of(lock, all, delayed);
@@ -86,22 +77,12 @@ public record BugReport(
                 + failure.check().title();
     }
 
-    /** Returns the check's own account of the failure; empty if only its history shows a violation. */
     String observation() {
-        return observation(failure);
+        return failure.result().finding().observation();
     }
 
-    private static String observation(Failure failure) {
-        Matcher sections = SECTIONS.matcher(failure.result().detail());
-        return sections.matches()
-                ? Objects.requireNonNullElse(sections.group(2), "")
-                : failure.result().detail();
-    }
-
-    /** Returns the rules that the failure message quotes; none if the setup is to blame. */
     List<String> rules() {
-        Matcher sections = SECTIONS.matcher(failure.result().detail());
-        return sections.matches() ? sections.group(1).lines().toList() : List.of();
+        return failure.result().finding().rules();
     }
 
     /** Returns the condition of the evidence, or else of the failure's lock. */
@@ -160,7 +141,7 @@ public record BugReport(
                     .findFirst()
                     .ifPresent(other -> out.append("  evidence: ").append(other).append('\n'));
         });
-        out.append(observation().isEmpty() ? "" : OBSERVED + observation() + "\n");
+        out.append(observation().isEmpty() ? "" : "  observed: " + observation() + "\n");
         out.append("  condition: ").append(condition().label()).append('\n');
         section(out, "held back", heldRequests);
         section(out, "rules", rules());

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param detail the failure message, or the explanation of a skip
  * @param millis the duration of the check
  * @param violated the properties that a failure shows to be violated
- * @param inconclusive whether the check failed without reaching a result, for example because a fault had no effect
+ * @param finding the kind and the parts of a failure; not used for other outcomes
  * @param history the recorded history of a failed check; otherwise empty
  */
 public record CheckResult(
@@ -25,11 +25,8 @@ public record CheckResult(
         String detail,
         long millis,
         Set<Property> violated,
-        boolean inconclusive,
+        Finding finding,
         CheckHistory history) {
-    /** Follows the first rule in the detail of a check that failed only because an operation was late. */
-    public static final String TIMED_OUT = " was being checked when an operation timed out: ";
-
     /** Creates a result without violated properties. */
     public CheckResult(Outcome outcome, @Nullable SkipReason reason, String detail, long millis) {
         this(outcome, reason, detail, millis, Set.of());
@@ -38,7 +35,14 @@ public record CheckResult(
     /** Creates a result without a history. */
     public CheckResult(
             Outcome outcome, @Nullable SkipReason reason, String detail, long millis, Set<Property> violated) {
-        this(outcome, reason, detail, millis, violated, false, CheckHistory.EMPTY);
+        this(
+                outcome,
+                reason,
+                detail,
+                millis,
+                violated,
+                new Finding(Finding.Kind.VIOLATION, List.of(), detail),
+                CheckHistory.EMPTY);
     }
 
     /** Returns the safety violations in the history, strongest first. */
@@ -47,7 +51,7 @@ public record CheckResult(
     }
 
     boolean isTimeout() {
-        return detail.contains(TIMED_OUT);
+        return finding.kind() == Finding.Kind.TIMEOUT;
     }
 
     boolean isPassed() {

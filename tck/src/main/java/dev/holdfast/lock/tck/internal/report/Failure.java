@@ -8,7 +8,6 @@ import dev.holdfast.lock.tck.internal.history.Evidence;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /** A failed check with its result, and the conditions of its trials. */
 public record Failure(Check check, CheckResult result, ConditionLog trials) {
@@ -27,11 +26,7 @@ public record Failure(Check check, CheckResult result, ConditionLog trials) {
      */
     public Optional<Evidence> evidence() {
         List<Evidence> all = result.evidence();
-        List<String> observedWords = result.detail()
-                .lines()
-                .filter(line -> line.startsWith("  observed: "))
-                .flatMap(line -> Stream.of(line.split("[^\\w-]+")))
-                .toList();
+        List<String> observedWords = List.of(result.finding().observation().split("[^\\w-]+"));
         return all.stream()
                 .filter(evidence -> evidence.kind() == all.get(0).kind()
                         && observedWords.contains(evidence.lock().name()))
@@ -79,6 +74,9 @@ public record Failure(Check check, CheckResult result, ConditionLog trials) {
             return "SAFETY, "
                     + (result.violated().contains(Property.EXCLUSION) ? "mutual exclusion" : "token monotonicity");
         }
-        return result.inconclusive() ? "inconclusive" : category().label();
+        return switch (result.finding().kind()) {
+            case INCONCLUSIVE, SETUP -> "inconclusive";
+            case VIOLATION, TIMEOUT -> category().label();
+        };
     }
 }

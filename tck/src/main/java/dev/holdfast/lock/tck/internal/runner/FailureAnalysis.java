@@ -11,9 +11,11 @@ import dev.holdfast.lock.tck.internal.catalog.Rules;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
+import dev.holdfast.lock.tck.internal.history.ChildStalled;
 import dev.holdfast.lock.tck.internal.history.Evidence;
 import dev.holdfast.lock.tck.internal.history.Waiver;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
+import dev.holdfast.lock.tck.internal.report.Finding;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
 import java.util.EnumSet;
 import java.util.List;
@@ -33,12 +35,6 @@ public final class FailureAnalysis {
     private static final Pattern TIMEOUT = Pattern.compile(
             "(?i)time(d |d|-)?out(?!=)|deadline|had expired|no (response|answer)|\\bwithin\\b|\\bin time\\b");
 
-    /** A child process reports an exception as a line of text, which the check quotes. */
-    private static final String UNAVAILABLE_IN_CHILD = "error " + LockUnavailableException.class.getName();
-
-    /** The message for a child process that is alive but late. */
-    private static final Pattern LATE_CHILD = Pattern.compile("process \\S+ sent no response within \\S+");
-
     private FailureAnalysis() {}
 
     /** Returns the result of a failed check, whose failure is null if only its history shows a violation. */
@@ -50,33 +46,11 @@ public final class FailureAnalysis {
         if (failure != null && isLivenessFailure(failure, ending.unexplainedExpiry() && evidence.isEmpty())) {
             violated.add(Property.PROGRESS);
         }
-        boolean inconclusive = failure != null && violated.isEmpty() && isInconclusive(failure);
-
+        Finding finding = finding(check, ending, kind(failure, violated));
         StringBuilder text = new StringBuilder();
-        boolean timedOut = failure != null && violated.equals(Set.of(Property.PROGRESS)) && isTimeout(failure);
-        // An error from the servers breaks no safety rule.
-        boolean unavailable = failure != null
-                && evidence.isEmpty()
-                && check.category() == Category.SAFETY
-                && (cause(failure, LockUnavailableException.class).isPresent() || isUnavailableInChild(failure));
-        String finding = timedOut
-                ? CheckResult.TIMED_OUT
-                : inconclusive || unavailable ? " could not be checked: " : " is broken: ";
-        boolean stated = failure == null
-                || timedOut
-                || failure instanceof AssertionError
-                || failure instanceof TimeLimit.Exceeded;
-        for (String rule : failure == null || (failure instanceof TimeLimit.Exceeded && !evidence.isEmpty())
-                ? List.of(rule(evidence.get(0)))
-                : check.rules()) {
-            String separator = text.isEmpty() && stated ? finding : ": ";
-            text.append(rule).append(separator).append(Rules.text(rule)).append('\n');
-        }
+        finding.rules().forEach(rule -> text.append(rule).append('\n'));
         if (failure != null) {
-            text.append("  observed: ")
-                    .append(stated ? failure.getMessage() : "an exception that the rules do not allow: " + failure)
-                    .append(timedOut ? ending.stacks() : "")
-                    .append('\n');
+            text.append("  observed: ").append(finding.observation()).append('\n');
         }
         Set<Property> shown = EnumSet.noneOf(Property.class);
         for (Evidence violation : evidence) {
@@ -86,7 +60,50 @@ public final class FailureAnalysis {
         }
         text.append("  events:\n").append(ctx.events().tail());
         return new CheckResult(
-                CheckResult.Outcome.FAILED, null, text.toString(), millis, violated, inconclusive, ending.history());
+                CheckResult.Outcome.FAILED, null, text.toString(), millis, violated, finding, ending.history());
+    }
+
+    private static Finding.Kind kind(@Nullable Throwable failure, Set<Property> violated) {
+        if (failure != null && violated.isEmpty() && isInconclusive(failure)) {
+            return Finding.Kind.INCONCLUSIVE;
+        }
+        boolean late = failure != null && violated.equals(Set.of(Property.PROGRESS)) && isTimeout(failure);
+        return late ? Finding.Kind.TIMEOUT : Finding.Kind.VIOLATION;
+    }
+
+    private static Finding finding(Check check, Ending ending, Finding.Kind kind) {
+        Throwable failure = ending.failure();
+        List<Evidence> evidence = ending.history().violations();
+        if (failure == null || (failure instanceof TimeLimit.Exceeded && !evidence.isEmpty())) {
+            return new Finding(
+                    kind,
+                    quote(List.of(rule(evidence.get(0))), " is broken"),
+                    failure == null ? "" : String.valueOf(failure.getMessage()));
+        }
+        if (kind == Finding.Kind.TIMEOUT) {
+            return new Finding(
+                    kind,
+                    quote(check.rules(), " was being checked when an operation timed out"),
+                    failure.getMessage() + ending.stacks());
+        }
+        if (!(failure instanceof AssertionError
+                || failure instanceof TimeLimit.Exceeded
+                || failure instanceof ChildStalled)) {
+            return new Finding(kind, quote(check.rules(), ""), "an exception that the rules do not allow: " + failure);
+        }
+        // An error from the servers breaks no safety rule.
+        boolean unavailable = evidence.isEmpty()
+                && check.category() == Category.SAFETY
+                && cause(failure, LockUnavailableException.class).isPresent();
+        String status = kind == Finding.Kind.INCONCLUSIVE || unavailable ? " could not be checked" : " is broken";
+        return new Finding(kind, quote(check.rules(), status), String.valueOf(failure.getMessage()));
+    }
+
+    /** Returns a line for each rule, of which the first has the status. */
+    private static List<String> quote(List<String> rules, String status) {
+        return rules.stream()
+                .map(rule -> rule + (rule.equals(rules.get(0)) ? status : "") + ": " + Rules.text(rule))
+                .toList();
     }
 
     /** Returns whether a check has failed in a way that load can cause, and has seen no violation, claimed or not. */
@@ -136,22 +153,12 @@ public final class FailureAnalysis {
                 .map(stated -> !stated.isInconclusive())
                 .orElse(failure instanceof LockUnavailableException
                         || failure instanceof LockTimeoutException
-                        || isUnavailableInChild(failure)
-                        || LATE_CHILD
-                                .matcher(String.valueOf(failure.getMessage()))
-                                .matches()
+                        || failure instanceof ChildStalled
                         || unexplainedExpiry);
-    }
-
-    private static boolean isUnavailableInChild(Throwable failure) {
-        return String.valueOf(failure.getMessage()).contains(UNAVAILABLE_IN_CHILD);
     }
 
     /** Returns whether a liveness failure is a late operation, or a lease whose renewal was late. */
     private static boolean isTimeout(Throwable failure) {
-        if (isUnavailableInChild(failure)) {
-            return TIMEOUT.matcher(failure.toString()).find();
-        }
         Optional<LockException> thrown = cause(failure, LockException.class)
                 .filter(e -> e instanceof LockUnavailableException || e instanceof LockTimeoutException);
         return thrown.map(e -> causes(e)

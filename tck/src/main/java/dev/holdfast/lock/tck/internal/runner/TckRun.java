@@ -22,6 +22,7 @@ import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.BugReport;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Failure;
+import dev.holdfast.lock.tck.internal.report.Finding;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
 import java.nio.file.Path;
@@ -330,7 +331,7 @@ public final class TckRun {
                                 setupProblem.get(),
                                 millis,
                                 Set.of(),
-                                true,
+                                new Finding(Finding.Kind.SETUP, List.of(), setupProblem.get()),
                                 ending.history())
                         : FailureAnalysis.result(check, ctx, ending.with(failure), millis),
                 failure);

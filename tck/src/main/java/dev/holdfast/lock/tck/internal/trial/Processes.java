@@ -8,6 +8,7 @@ import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
+import dev.holdfast.lock.tck.internal.history.ChildStalled;
 import dev.holdfast.lock.tck.internal.report.Event;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
@@ -74,10 +75,17 @@ public final class Processes {
                 + ctx.lease().toMillis());
         String response = process.finishAcquire(name, wait);
         ctx.log("the process requested " + name + ": " + response);
+        assertAvailable(response);
         if (!response.startsWith("granted")) {
             throw Violation.noProgress("another process requested %s, which was free: %s", name, response);
         }
         return TakerProcess.grant(response);
+    }
+
+    /** Returns the response of a process, unless that response reports unavailable servers. */
+    public static String assertAvailable(String response) {
+        ChildStalled.throwIfUnavailable(response, "another process got " + response);
+        return response;
     }
 
     /** Lets the process renew an unused lock. Its first renewal is as slow as its first request, and may come too late. */

@@ -47,8 +47,7 @@ class BugReportTest {
 
     @Test
     void leadsWithTheEvidenceAndShowsOnlyItsLock() {
-        String detail = "G8 is broken: rule\n  observed: on tck-a-2\n  events:\n    all of them";
-        assertThat(bug(Reports.twoHolders(detail), EVENTS).toString())
+        assertThat(bug(Reports.twoHolders("on tck-a-2"), EVENTS).toString())
                 .startsWith(
                         "[SAFETY, mutual exclusion] Failed: A delayed release does not free the next holder's lock\n"
                                 + "  evidence: two holders: ")
@@ -78,10 +77,10 @@ class BugReportTest {
         CheckResult result = new CheckResult(
                 CheckResult.Outcome.FAILED,
                 null,
-                "G8 is broken: rule\n  observed: B got Lease[tck-a-88, HELD]\n  events:\n",
+                "",
                 1,
                 Set.of(Property.EXCLUSION),
-                false,
+                new Finding(Finding.Kind.VIOLATION, List.of(), "B got Lease[tck-a-88, HELD]"),
                 new CheckHistory(Fencing.NONE, leases, List.of(), List.of()));
         assertThat(bug(result, EVENTS).toString()).contains("left when B was granted tck-a-88 ");
     }

@@ -66,7 +66,7 @@ final class Reports {
     }
 
     /** Returns a failure in which A holds {@link #LOCK} from 10 to 50 ms, and B from 30 to 110 ms. */
-    static CheckResult twoHolders(String detail) {
+    static CheckResult twoHolders(String observation) {
         List<LeaseRecord> leases = List.of(
                 new LeaseRecord(
                         LockId.of(LOCK),
@@ -81,6 +81,9 @@ final class Reports {
                         new LeaseRecord.End(60 * MILLI, "lost: EXPIRED")),
                 LeaseRecord.of(LockId.of(LOCK), "B", "b", OptionalLong.of(8), 20 * MILLI, 30 * MILLI, 110 * MILLI));
         CheckHistory history = new CheckHistory(Fencing.ORDERED, leases, List.of(), List.of());
-        return new CheckResult(CheckResult.Outcome.FAILED, null, detail, 1, Set.of(Property.EXCLUSION), false, history);
+        Finding finding = new Finding(Finding.Kind.VIOLATION, List.of("G8 is broken: rule"), observation);
+        String detail = observation + "\n  events: all of them";
+        return new CheckResult(
+                CheckResult.Outcome.FAILED, null, detail, 1, Set.of(Property.EXCLUSION), finding, history);
     }
 }
