@@ -8,11 +8,13 @@ import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.AdapterRun;
 import dev.holdfast.lock.tck.internal.runner.TckRun;
+import dev.holdfast.lock.tck.nodes.Node;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,10 +33,10 @@ public final class AdapterTck {
 
     private final String name;
     private final AdaptedLock lock;
-    private final @Nullable ServerNode node;
+    private final List<ServerNode> nodes;
     private final @Nullable Injection failover;
 
-    private AdapterTck(String name, AdaptedLock lock, @Nullable ServerNode node, @Nullable Injection failover) {
+    private AdapterTck(String name, AdaptedLock lock, List<ServerNode> nodes, @Nullable Injection failover) {
         if (!name.matches("[\\w.-]+") || name.equals("index")) {
             throw new IllegalArgumentException(
                     "the name \"" + name
@@ -42,7 +44,7 @@ public final class AdapterTck {
         }
         this.name = name;
         this.lock = lock;
-        this.node = node;
+        this.nodes = nodes;
         this.failover = failover;
     }
 
@@ -58,7 +60,40 @@ public final class AdapterTck {
      */
     public static AdapterTck of(
             String name, InetSocketAddress server, Class<? extends LockAdapter> adapter, String... arguments) {
-        return of(name, server, new AdapterClass(adapter, List.of(arguments)));
+        AdapterClass connector = new AdapterClass(adapter, 1, List.of(arguments));
+        return new AdapterTck(name, AdaptedLock.of(List.of(server), connector), List.of(), null);
+    }
+
+    /**
+     * Prepares a test on all the running nodes of a lock, with the faults of child processes and of {@link #node}. On
+     * three or more nodes, the lock must also stay safe and available while a minority is down or partitioned, and must
+     * grant nothing without a majority.
+     *
+     * <pre>{@code
+     * try (Servers redis = Servers.redis(3)) {
+     *     AdapterTck.of("my-lock", redis.nodes(), MyAdapter.class).verify();
+     * }
+     * }</pre>
+     *
+     * <p>The class needs a constructor that takes a {@code List<InetSocketAddress>}, with a proxy for each node in the
+     * same order, and one string for each argument. For a single node, an {@link InetSocketAddress} works too.
+     *
+     * @param name names the lock in the report, and the report files; letters, digits, dots, hyphens and underscores
+     * @throws IllegalArgumentException if the name is invalid, the constructor is missing, or a node is not running
+     */
+    public static AdapterTck of(
+            String name, List<Node> nodes, Class<? extends LockAdapter> adapter, String... arguments) {
+        if (nodes.isEmpty() || Set.copyOf(nodes).size() < nodes.size()) {
+            throw new IllegalArgumentException("the list of nodes is empty or has duplicates; list each server once");
+        }
+        for (Node node : nodes) {
+            if (!node.answers()) {
+                throw new IllegalArgumentException("the node " + node.name() + " does not respond; start it first");
+            }
+        }
+        AdapterClass connector = new AdapterClass(adapter, nodes.size(), List.of(arguments));
+        List<InetSocketAddress> servers = nodes.stream().map(Node::published).toList();
+        return new AdapterTck(name, AdaptedLock.of(servers, connector), List.copyOf(nodes), null);
     }
 
     /**
@@ -68,7 +103,8 @@ public final class AdapterTck {
      * @throws IllegalArgumentException if the name is invalid
      */
     public static AdapterTck of(String name, InetSocketAddress server, LockAdapter.Connector connector) {
-        return new AdapterTck(name, AdaptedLock.of(server, connector), null, null);
+        AdaptedLock lock = AdaptedLock.of(List.of(server), proxies -> connector.connect(proxies.get(0)));
+        return new AdapterTck(name, lock, List.of(), null);
     }
 
     /**
@@ -96,15 +132,20 @@ public final class AdapterTck {
         if (length.compareTo(MIN_LEASE) < 0) {
             throw new IllegalArgumentException("a lease or session of " + length + " is too short; use 1 s or more");
         }
-        return new AdapterTck(name, lock.keptAlive(kind, length), node, failover);
+        return new AdapterTck(name, lock.keptAlive(kind, length), nodes, failover);
     }
 
     /**
      * Lets the TCK restart the server, cut its power and shift its clock, as far as the node has the hooks. The verdict
      * states what happened, but a violation under these faults does not fail the run.
+     *
+     * @throws IllegalStateException if the test already has several nodes
      */
     public AdapterTck node(ServerNode server) {
-        return new AdapterTck(name, lock, Objects.requireNonNull(server, "server"), failover);
+        if (nodes.size() > 1) {
+            throw new IllegalStateException("the test already controls its nodes; remove the call of node()");
+        }
+        return new AdapterTck(name, lock, List.of(Objects.requireNonNull(server, "server")), failover);
     }
 
     /**
@@ -116,7 +157,7 @@ public final class AdapterTck {
      * are not tested in that case, because they would miss the client.
      */
     public AdapterTck failover(Injection injection) {
-        return new AdapterTck(name, lock, node, Objects.requireNonNull(injection, "injection"));
+        return new AdapterTck(name, lock, nodes, Objects.requireNonNull(injection, "injection"));
     }
 
     /**
@@ -130,7 +171,7 @@ public final class AdapterTck {
         Path directory = Path.of(System.getProperty(Report.DIRECTORY_PROPERTY, "target/holdfast-tck"));
         TckRun run = AdapterRun.run(
                 name,
-                () -> AdapterHarness.open(lock, node, failover),
+                () -> AdapterHarness.open(lock, nodes, failover),
                 Clock.real().delegate(),
                 directory,
                 MissingHook::reason);

@@ -63,7 +63,9 @@ public final class Servers implements AutoCloseable {
                                 6379,
                                 Probes.redis(login),
                                 container -> container.withCommand(command.toArray(String[]::new)))
-                        .withClock(Probes.redisClock(login)));
+                        .withClock(Probes.redisClock(login))
+                        // Each node is its own leader, so the TCK need not try them in turn.
+                        .withLeaderProbe(Probes.redis(login)));
     }
 
     /**

@@ -4,6 +4,7 @@ import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 
 /**
  * The lock under test, as its user describes it.
@@ -11,17 +12,26 @@ import java.time.Duration;
  * @param kind never {@link LockKind#EXTENSIBLE_LEASE}, which only a call of the adapter can show
  * @param lease the length of a watchdog's lease or of a session; otherwise the short lease of the checks
  */
-public record AdaptedLock(InetSocketAddress server, LockAdapter.Connector connector, LockKind kind, Duration lease) {
+public record AdaptedLock(List<InetSocketAddress> servers, Connector connector, LockKind kind, Duration lease) {
+    /** Creates adapters for any number of servers. */
+    public interface Connector {
+        LockAdapter connect(List<InetSocketAddress> servers) throws Exception;
+    }
+
     /** Describes a lock with a fixed lease. */
-    public static AdaptedLock of(InetSocketAddress server, LockAdapter.Connector connector) {
-        return new AdaptedLock(server, connector, LockKind.FIXED_LEASE, Duration.ofSeconds(1));
+    public static AdaptedLock of(List<InetSocketAddress> servers, Connector connector) {
+        return new AdaptedLock(servers, connector, LockKind.FIXED_LEASE, Duration.ofSeconds(1));
     }
 
     public AdaptedLock keptAlive(LockKind kind, Duration lease) {
-        return new AdaptedLock(server, connector, kind, lease);
+        return new AdaptedLock(servers, connector, kind, lease);
     }
 
-    AdaptedLock at(InetSocketAddress address) {
-        return new AdaptedLock(address, connector, kind, lease);
+    AdaptedLock at(List<InetSocketAddress> addresses) {
+        return new AdaptedLock(addresses, connector, kind, lease);
+    }
+
+    LockAdapter connect() throws Exception {
+        return connector.connect(servers);
     }
 }

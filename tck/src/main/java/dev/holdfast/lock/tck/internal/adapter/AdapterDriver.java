@@ -95,7 +95,7 @@ final class AdapterDriver implements LockDriver {
             return;
         }
         try {
-            adapters.add(0, lock.connector().connect(lock.server()));
+            adapters.add(0, lock.connect());
         } catch (Exception e) {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();

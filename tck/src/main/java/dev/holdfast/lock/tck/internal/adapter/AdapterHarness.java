@@ -13,6 +13,7 @@ import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.Waiting;
 import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Injection;
 import dev.holdfast.lock.tck.LockAdapter;
@@ -23,15 +24,18 @@ import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.fixture.LockDriver;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.tck.nodes.Node;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The harness of an adapter. It claims exclusion under the faults of clients, and nothing under those of servers. */
+/**
+ * The harness of an adapter. It claims safety under the faults of clients. On a cluster it also claims safety and
+ * progress without a minority of the nodes. It claims nothing under the other faults of servers.
+ */
 public final class AdapterHarness implements Harness, LockDriver.AdapterFactory {
     private static final Fault[] CLIENT_FAULTS = {
         Fault.CLIENT_CRASH,
@@ -42,6 +46,8 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
         Fault.LATE_REQUEST
     };
 
+    private static final Fault[] NODE_FAULTS = {Fault.NODE_LOSS, Fault.NODE_PARTITION};
+
     private static final Duration HEALTHY_TIMEOUT = Duration.ofSeconds(5);
 
     /** More than the background requests that can coincide with the probe. */
@@ -50,8 +56,12 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     private final AdaptedLock lock;
     private final List<ServerNode> nodes;
     private final @Nullable Injection failover;
-    private final Supplier<InetSocketAddress> server;
+
+    /** The nodes that are the servers of the lock. A container may have another address after a restart. */
+    private final List<Node> containers;
+
     private final ServerMonitor monitor;
+    private volatile boolean nodesMayFail;
 
     // Set by the probe, before any check runs.
     private LockKind kind;
@@ -59,14 +69,16 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     private Class<?> adapterClass = LockAdapter.class;
     private @Nullable LockGuarantees guarantees;
 
-    private AdapterHarness(AdaptedLock lock, @Nullable ServerNode node, @Nullable Injection failover) {
+    private AdapterHarness(AdaptedLock lock, List<ServerNode> nodes, @Nullable Injection failover) {
         this.lock = lock;
         this.failover = failover;
-        nodes = node == null ? List.of() : List.of(node);
-        // A container may have another address after a restart.
-        server = node instanceof Node container && container.address().equals(lock.server())
-                ? container::address
-                : lock::server;
+        this.nodes = nodes;
+        containers = nodes.stream()
+                .filter(node -> node instanceof Node)
+                .map(node -> (Node) node)
+                .filter(node -> lock.servers().contains(node.address())
+                        || lock.servers().contains(node.published()))
+                .toList();
         kind = lock.kind();
         monitor = new ServerMonitor(lock);
     }
@@ -76,9 +88,9 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
      *
      * @throws IllegalStateException if the adapter cannot be tested
      */
-    public static AdapterHarness open(AdaptedLock lock, @Nullable ServerNode node, @Nullable Injection failover)
+    public static AdapterHarness open(AdaptedLock lock, List<ServerNode> nodes, @Nullable Injection failover)
             throws InterruptedException {
-        AdapterHarness harness = new AdapterHarness(lock, node, failover);
+        AdapterHarness harness = new AdapterHarness(lock, nodes, failover);
         try {
             harness.probe();
             harness.monitor.awaitResponse();
@@ -88,8 +100,9 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
             throw e;
         } catch (Exception e) {
             harness.close();
+            String servers = lock.servers().stream().map(String::valueOf).collect(Collectors.joining(", "));
             throw new IllegalStateException(
-                    "the adapter cannot be tested on " + lock.server() + ": " + e.getMessage(),
+                    "the adapter cannot be tested on " + servers + ": " + e.getMessage(),
                     e instanceof LockUnavailableException && e.getCause() != null ? e.getCause() : e);
         }
     }
@@ -136,11 +149,14 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     }
 
     private LockGuarantees claims(boolean tokens) {
+        Fault[] tolerated = isCluster() ? NODE_FAULTS : new Fault[0];
+        Fault[] survived =
+                Stream.concat(Stream.of(CLIENT_FAULTS), Stream.of(tolerated)).toArray(Fault[]::new);
         return LockGuarantees.builder()
-                .scope(Scope.SERVER)
-                .exclusion(CLIENT_FAULTS)
-                .tokenOrder(tokens ? CLIENT_FAULTS : new Fault[0])
-                .progress()
+                .scope(isCluster() ? Scope.CLUSTER : Scope.SERVER)
+                .exclusion(survived)
+                .tokenOrder(tokens ? survived : new Fault[0])
+                .progress(tolerated)
                 .impossible()
                 .fencing(tokens ? Fencing.ORDERED : Fencing.NONE)
                 .hold(kind == LockKind.SESSION ? HoldModel.SESSION : HoldModel.LEASE)
@@ -148,9 +164,19 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
                 .reentrancy(Reentrancy.NONE)
                 .fairness(Fairness.NONE)
                 .waiting(Waiting.POLLED)
-                .toleratedNodeLosses("0")
+                .toleratedNodeLosses(isCluster() ? (nodes.size() - 1) / 2 + " of " + nodes.size() : "0")
                 .needs()
                 .build();
+    }
+
+    /** Returns whether there are enough nodes to lose a minority. */
+    public boolean isCluster() {
+        return nodes.size() > 2;
+    }
+
+    /** Stops trusting the monitor on several nodes, because a fault can stall the holder's node and spare the monitor's. */
+    public void beginServerFaults() {
+        nodesMayFail = nodes.size() > 1;
     }
 
     public Class<?> adapterClass() {
@@ -169,7 +195,7 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
                 nodes.isEmpty()
                         ? "the server does not restart" + (failover == null ? ", " : " or ") + untested
                                 + ", and its clock does not jump"
-                        : "the server does not " + untested);
+                        : (nodes.size() == 1 ? "the server does not " : "a node does not ") + untested);
         if (asksAdapter) {
             assumptions.add("holders stop working when isHeld returns false");
         } else if (kind.isKeptAlive()) {
@@ -196,18 +222,27 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
         // A short timeout only saves time during a fault. Otherwise it would fail a check on a slow machine.
         Duration patient = timeout.compareTo(HEALTHY_TIMEOUT) > 0 ? timeout : HEALTHY_TIMEOUT;
         return new AdapterDriver(
-                lock.at(faults.address()),
+                lock.at(faults.addresses()),
                 new AdapterDriver.Settings(
                         () -> faults.isActive() ? timeout : patient,
                         lasting,
-                        time -> faults.noneSince(time) && monitor.respondedSince(time),
+                        time -> !nodesMayFail && faults.noneSince(time) && monitor.respondedSince(time),
                         guarantees));
     }
 
     /** Returns a route of which only the proxy is used. No client is opened on its provider. */
     @Override
     public Route route() {
-        return RouteFaults.track(LinkRoute.to(new MemoryLockProvider(), server, at -> LockOptions.builder("memory")));
+        LockProvider unused = new MemoryLockProvider();
+        return RouteFaults.track(
+                containers.isEmpty()
+                        ? LinkRoute.toServers(unused, lock.servers(), at -> LockOptions.builder("memory"))
+                        : LinkRoute.to(unused, containers, at -> LockOptions.builder("memory")));
+    }
+
+    @Override
+    public LinkRoute proxies(Route route) {
+        return RouteFaults.of(route).untracked();
     }
 
     @Override
@@ -233,12 +268,25 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
 
     @Override
     public String uri() {
-        return AdapterUri.of(lock.at(server.get()));
+        return AdapterUri.of(
+                containers.isEmpty()
+                        ? lock
+                        : lock.at(containers.stream().map(Node::address).toList()));
     }
 
     @Override
     public List<ServerNode> nodes() {
         return nodes;
+    }
+
+    @Override
+    public boolean knowsLeader() {
+        return Node.leaderOf(nodes).isPresent();
+    }
+
+    @Override
+    public ServerNode leader() {
+        return Node.leaderOf(nodes).map(ServerNode.class::cast).orElse(nodes.get(0));
     }
 
     @Override

@@ -27,10 +27,10 @@ public final class AdapterUri {
             throw new MissingHook(
                     "A child process", "it cannot call a Connector; pass the adapter's class to AdapterTck.of");
         }
-        InetSocketAddress server = lock.server();
-        return Stream.concat(
-                        Stream.of(server.getHostString(), server.getPort(), lock.kind(), lock.lease()),
-                        type.words().stream())
+        String servers = lock.servers().stream()
+                .map(server -> server.getHostString() + " " + server.getPort())
+                .collect(Collectors.joining(","));
+        return Stream.concat(Stream.of(servers, lock.kind(), lock.lease()), type.words().stream())
                 .map(word -> URLEncoder.encode(word.toString(), UTF_8))
                 .collect(Collectors.joining("/", SCHEME, ""));
     }
@@ -51,15 +51,19 @@ public final class AdapterUri {
         List<String> words = Stream.of(uri.substring(SCHEME.length()).split("/", -1))
                 .map(word -> URLDecoder.decode(word, UTF_8))
                 .toList();
+        List<InetSocketAddress> servers = Stream.of(words.get(0).split(",", -1))
+                .map(server -> server.split(" ", -1))
+                .map(parts -> new InetSocketAddress(parts[0], Integer.parseInt(parts[1])))
+                .toList();
         try {
+            Class<? extends LockAdapter> type = Class.forName(words.get(3)).asSubclass(LockAdapter.class);
             return new AdaptedLock(
-                    new InetSocketAddress(words.get(0), Integer.parseInt(words.get(1))),
-                    new AdapterClass(
-                            Class.forName(words.get(4)).asSubclass(LockAdapter.class), words.subList(5, words.size())),
-                    LockKind.valueOf(words.get(2)),
-                    Duration.parse(words.get(3)));
+                    servers,
+                    new AdapterClass(type, servers.size(), words.subList(4, words.size())),
+                    LockKind.valueOf(words.get(1)),
+                    Duration.parse(words.get(2)));
         } catch (ClassNotFoundException e) {
-            throw new IllegalStateException("the adapter " + words.get(4) + " is not on java.class.path", e);
+            throw new IllegalStateException("the adapter " + words.get(3) + " is not on java.class.path", e);
         }
     }
 }

@@ -1,12 +1,14 @@
 package dev.holdfast.lock.tck.internal.adapter;
 
 import dev.holdfast.lock.tck.Route;
+import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.net.InetSocketAddress;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -33,8 +35,12 @@ final class RouteFaults implements InvocationHandler {
         return (RouteFaults) Proxy.getInvocationHandler(tracked);
     }
 
-    InetSocketAddress address() {
-        return route.links().get(0).address();
+    LinkRoute untracked() {
+        return route;
+    }
+
+    List<InetSocketAddress> addresses() {
+        return route.links().stream().map(Link::address).toList();
     }
 
     boolean isActive() {

@@ -49,7 +49,7 @@ final class ServerMonitor implements AutoCloseable {
 
     private void run() {
         while (!closed) {
-            try (LockAdapter adapter = lock.connector().connect(lock.server())) {
+            try (LockAdapter adapter = lock.connect()) {
                 String name = AdapterDriver.newLockName();
                 while (!closed && probe(adapter, name)) {
                     pause();

@@ -72,9 +72,9 @@ public record Check(String family, Method method, List<String> rules) {
     }
 
     /** Returns whether adapters for this kind of lock run the check; see {@link ForAdapters}. */
-    public boolean appliesTo(LockKind kind) {
+    public boolean appliesTo(LockKind kind, boolean cluster) {
         ForAdapters marked = method.getAnnotation(ForAdapters.class);
-        return marked != null && List.of(marked.value()).contains(kind);
+        return marked != null && List.of(marked.value()).contains(kind) && (cluster || !marked.cluster());
     }
 
     /** Returns whether the check belongs to the family of shared locks, or runs {@link WithReaders}. */

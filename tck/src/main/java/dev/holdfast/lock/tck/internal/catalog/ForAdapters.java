@@ -20,4 +20,7 @@ import java.lang.annotation.Target;
 public @interface ForAdapters {
     /** The kinds of locks to which the check applies; by default all. */
     LockKind[] value() default {LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE, LockKind.WATCHDOG, LockKind.SESSION};
+
+    /** Whether the check applies only to locks on at least three nodes. */
+    boolean cluster() default false;
 }

@@ -47,6 +47,7 @@ public interface GuaranteesChecks {
     @Title("The claimed guarantees hold when a minority of the nodes is down")
     @Under(Condition.NODE_LOSS)
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
+    @ForAdapters(cluster = true)
     default void required_G1_underNodeLoss(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.NODE_LOSS, scenario -> {
             NodeFaultTrial.run(scenario, Fault.NODE_LOSS);
@@ -60,6 +61,7 @@ public interface GuaranteesChecks {
     @Title("The claimed guarantees hold when a minority of the nodes is partitioned")
     @Under(Condition.NODE_PARTITION)
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
+    @ForAdapters(cluster = true)
     default void required_G1_underNodePartition(CheckContext ctx) throws Exception {
         FaultScenario.run(ctx, Fault.NODE_PARTITION, scenario -> {
             NodeFaultTrial.run(scenario, Fault.NODE_PARTITION);

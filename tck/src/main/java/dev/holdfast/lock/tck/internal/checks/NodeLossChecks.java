@@ -15,6 +15,7 @@ import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
+import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
@@ -66,6 +67,7 @@ public interface NodeLossChecks {
     @Title("Waiters are served while a minority of the nodes is down")
     @Under(Condition.NODE_LOSS)
     @WithReaders
+    @ForAdapters(cluster = true)
     default void required_G4_minorityIsLostWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             for (List<ServerNode> minority : minorities(ctx, Fault.NODE_LOSS)) {
@@ -79,6 +81,7 @@ public interface NodeLossChecks {
     @Title("Waiters are served while a minority of the nodes is partitioned")
     @Under(Condition.NODE_PARTITION)
     @WithReaders
+    @ForAdapters(cluster = true)
     default void required_G4_minorityIsCutOffWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             for (List<ServerNode> minority : minorities(ctx, Fault.NODE_PARTITION)) {
@@ -118,6 +121,7 @@ public interface NodeLossChecks {
     @Title("A paused minority does not grant a held lock when it resumes")
     @Under(Condition.NODE_LOSS)
     @WithReaders
+    @ForAdapters(cluster = true)
     default void required_G4_pausedMinorityReturnsAndGrantsNothing(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             assertPausedMinorityGrantsNothing(ctx, modes);
@@ -230,6 +234,7 @@ public interface NodeLossChecks {
     @Title("A leader that has lost its quorum grants no lock")
     @Under(Condition.QUORUM_LOSS)
     @WithReaders(gate = Modes.SHARED_HOLDER)
+    @ForAdapters(cluster = true)
     default void required_G5_leaderWithoutAQuorumGrantsNothing(CheckContext ctx) throws Exception {
         List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
         ctx.assumeApplicable(nodes.size() > 2, "a leader needs a quorum only among at least three servers");
@@ -255,7 +260,8 @@ public interface NodeLossChecks {
         attempts.await();
 
         heal.run();
-        for (TestClient client : clients) {
+        // Only a provider's clients must reconnect by themselves.
+        for (TestClient client : ctx.isAdapter() ? List.of(Clients.connected(ctx)) : clients) {
             client.assertReleasesOrRetries(
                     client.assertAcquiresAfterRecovery(ctx.newLockName(), "the quorum has returned"));
         }
@@ -277,10 +283,10 @@ public interface NodeLossChecks {
 
     private static Task<Lease> startWaiter(CheckContext ctx, TestClient w, LockRequest request)
             throws InterruptedException {
-        return LocalWaiters.start(
-                ctx,
-                w,
-                () -> w.acquire(request.waitUpTo(ctx.harness().recovery().multipliedBy(4))));
+        Duration wait = ctx.harness().recovery().multipliedBy(4);
+        return ctx.isAdapter()
+                ? ctx.startTask("a waiter of " + w, () -> w.assertAcquiresWithin(wait, request, "A has released it"))
+                : LocalWaiters.start(ctx, w, () -> w.acquire(request.waitUpTo(wait)));
     }
 
     /** Makes one attempt, and retries while the servers are unavailable. */

@@ -272,9 +272,12 @@ public final class FaultScenario {
                     || (property == Property.TOKEN_ORDER && effective.fencing().compareTo(Fencing.ORDERED) < 0);
             boolean unproved = claimed && !refuted.contains(property) && !preserved.contains(property);
             if (unproved && !checkFailed) {
+                String remedy = ctx.isAdapter()
+                        ? "use a longer watchdog lease or session"
+                        : "configure longer leases with Harness.lasting()";
                 failures.add(property + " under " + fault
                         + " is claimed and was not proved: no lease or token outlasted"
-                        + " the fault (configure longer leases with Harness.lasting()); injected: " + injections);
+                        + " the fault (" + remedy + "); injected: " + injections);
             }
             MatrixCell.Evidence evidence;
             if (refuted.contains(property)) {

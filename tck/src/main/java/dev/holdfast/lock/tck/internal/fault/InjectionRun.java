@@ -239,7 +239,11 @@ final class InjectionRun {
     }
 
     private void probeFreeLock(TestClient contender, String name, long from) throws Exception {
-        Lease next = acquireDuringRecovery(contender, ctx.request(name), from).orElse(null);
+        // An adapter's failed call may keep the lock for its lease, which must end within the recovery time.
+        LockRequest request = ctx.isAdapter() && scenario.isClaimed(Property.PROGRESS)
+                ? ctx.request(name).fixedLease(ctx.lease())
+                : ctx.request(name);
+        Lease next = acquireDuringRecovery(contender, request, from).orElse(null);
         if (next == null) {
             scenario.recordNoProgress(
                     "%s was not granted the free lock %s within %s",

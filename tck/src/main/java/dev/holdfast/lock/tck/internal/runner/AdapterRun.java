@@ -22,6 +22,9 @@ public final class AdapterRun {
     /** Checks mostly wait for leases to expire, so this may exceed the number of processors. */
     private static final int PARALLELISM = 8;
 
+    /** A lease of this many seconds outlasts the usual timeouts with which a library waits for a silent node. */
+    private static final int NODE_FAULT_LEASE_FACTOR = 5;
+
     private AdapterRun() {}
 
     /** Opens the harness, runs the checks, and writes the report. */
@@ -33,7 +36,8 @@ public final class AdapterRun {
             Function<MissingHook, SkipReason> skipReason)
             throws InterruptedException {
         try (AdapterHarness harness = new TimeLimit("the first use of the adapter", TimeLimit.CLIENTS).call(opener)) {
-            TckRun run = new TckRun(name, Catalog.adapter(harness.kind()), false, directory, skipReason);
+            TckRun run = new TckRun(
+                    name, Catalog.adapter(harness.kind(), harness.isCluster()), false, directory, skipReason);
             Optional.ofNullable(System.getProperty(RepeatCommand.ONLY_PROPERTY)).ifPresent(run::select);
             run.open(harness, clock);
             List<Check> longestFirst = run.selected().stream()
@@ -44,6 +48,7 @@ public final class AdapterRun {
                     harness,
                     longestFirst.stream().filter(c -> !c.isExclusive()).toList(),
                     PARALLELISM);
+            harness.beginServerFaults();
             execute(
                     run,
                     harness,
@@ -71,6 +76,9 @@ public final class AdapterRun {
             threads.invokeAll(checks.stream()
                     .<Callable<Check>>map(check -> () -> {
                         CheckContext ctx = run.newContext(check, harness);
+                        if (!harness.kind().isKeptAlive() && !check.appliesTo(harness.kind(), false)) {
+                            ctx.setLeaseFactor(NODE_FAULT_LEASE_FACTOR);
+                        }
                         run.execute(check, ctx, () -> CheckExecution.invoke(check.method(), ctx));
                         return check;
                     })

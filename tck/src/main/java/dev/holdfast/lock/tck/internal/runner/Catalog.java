@@ -96,11 +96,11 @@ public final class Catalog {
     }
 
     /** Returns the suite of the checks that hold for any lock of this kind. Such a lock promises no time limits. */
-    public static Suite adapter(LockKind kind) {
+    public static Suite adapter(LockKind kind, boolean cluster) {
         return new Suite(
                 Suite.ADAPTER,
                 Profile.QUICK,
-                ALL.stream().filter(check -> check.appliesTo(kind)).toList());
+                ALL.stream().filter(check -> check.appliesTo(kind, cluster)).toList());
     }
 
     private static Suite partOfGate(String name, Predicate<Check> included) {

@@ -11,6 +11,7 @@ import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -23,6 +24,7 @@ import dev.holdfast.lock.tck.internal.report.BugReport;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Failure;
 import dev.holdfast.lock.tck.internal.report.Finding;
+import dev.holdfast.lock.tck.internal.report.MatrixCell;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
 import java.nio.file.Path;
@@ -209,7 +211,7 @@ public final class TckRun {
                     .failure();
             routesBypassed = bypassed.get();
             if (routesBypassed) {
-                report.addNote(RouteBypass.NOTE);
+                report.addNote(ctx.isAdapter() ? RouteBypass.ADAPTER_NOTE : RouteBypass.NOTE);
             } else if (failure != null && !isSkip(failure)) {
                 report.addNote(
                         "Network faults may have missed the clients, because the probe for a bypassed route failed: "
@@ -284,6 +286,14 @@ public final class TckRun {
         }
         boolean unsafe = !ending.history().violations().isEmpty();
         long millis = (System.nanoTime() - from) / 1_000_000;
+        if (failure == null && mayHaveMissedServers(check, ctx)) {
+            String reason = "the lock uses servers that the TCK does not know";
+            failure = new SkippedCheck(SkipReason.NOT_INJECTABLE, reason);
+            ctx.cells()
+                    .replaceAll(cell -> cell.counterExample().isEmpty()
+                            ? MatrixCell.untested(cell.property(), cell.fault(), ctx.effective(), reason)
+                            : cell);
+        }
         ctx.cells().forEach(report::add);
         ctx.conditions().setFaultFreeUntil(ctx.history().faultFreeUntil());
         ctx.conditions().recordUnclaimed(check, ending.history());
@@ -335,6 +345,15 @@ public final class TckRun {
                                 ending.history())
                         : FailureAnalysis.result(check, ctx, ending.with(failure), millis),
                 failure);
+    }
+
+    /** A provider needs no such rule, because it fails the check of G5 if it works without the harness's servers. */
+    private boolean mayHaveMissedServers(Check check, CheckContext ctx) {
+        return routesBypassed
+                && ctx.isAdapter()
+                && check.condition() != Condition.NO_FAULT
+                && check.condition() != Condition.FAILOVER
+                && check.isExclusive();
     }
 
     private void repeatWithLongerLease(Check check, CheckContext failed, String observation) throws Exception {

@@ -18,6 +18,7 @@ import dev.holdfast.lock.tck.internal.fault.NodePartition;
 import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Hooks;
+import dev.holdfast.lock.tck.internal.fixture.LockDriver;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
@@ -39,16 +40,18 @@ public final class NodeFaultTrial {
     /** No trial starts after this time, so that a long recovery time does not exhaust the check's limit. */
     private static final Duration LAST_START = Duration.ofMinutes(3);
 
+    /** A library may wait for the silent node in every call. The contest after the fault then covers the other locks. */
+    private static final Duration ADAPTER_CONTEST_LIMIT = Duration.ofSeconds(2);
+
     private final CheckContext ctx;
     private final FaultTraffic traffic;
-    private final BackendDriver backend;
+
     private final TestClient backendClient;
 
     private NodeFaultTrial(CheckContext ctx) throws Exception {
         this.ctx = ctx;
         traffic = new FaultTraffic(ctx);
         backendClient = BackendDriver.newClient(ctx, Duration.ZERO);
-        backend = (BackendDriver) backendClient.driver();
     }
 
     public static void run(FaultScenario scenario, Fault fault) throws Exception {
@@ -75,9 +78,10 @@ public final class NodeFaultTrial {
     /** Returns the harness's first injections, which begin with the leader, or partitions that cover an unknown leader. */
     private static List<Injection> injections(CheckContext ctx, Fault fault) throws Exception {
         List<Injection> listed = ctx.harness().injections(fault);
-        if (Hooks.isOverridden(Harness.class, "leader", ctx.harness())
-                || listed.isEmpty()
-                || !(listed.get(0) instanceof NodePartition)) {
+        boolean knowsLeader = ctx.harness() instanceof LockDriver.AdapterFactory adapter
+                ? adapter.knowsLeader()
+                : Hooks.isOverridden(Harness.class, "leader", ctx.harness());
+        if (knowsLeader || listed.isEmpty() || !(listed.get(0) instanceof NodePartition)) {
             return listed.subList(0, Math.min(ctx.rounds(1, 3), listed.size()));
         }
         List<ServerNode> nodes = List.copyOf(ctx.harness().nodes());
@@ -98,7 +102,8 @@ public final class NodeFaultTrial {
 
         // A response does not prove that the election is over, because an isolated leader may have sent it.
         Duration period = fault == Fault.NODE_PARTITION ? ctx.harness().recovery() : Duration.ZERO;
-        List<Lease> checked = scenario.isClaimed(Property.EXCLUSION) ? List.of(unrenewed) : List.of();
+        List<Lease> checked =
+                scenario.isClaimed(Property.EXCLUSION) && !ctx.isAdapter() ? List.of(unrenewed) : List.of();
         contestFor(period, checked);
         traffic.stop();
         heal.run();
@@ -130,7 +135,8 @@ public final class NodeFaultTrial {
             ctx.sleep(round.minus(ctx.since(from)));
             return false;
         }
-        Task<Boolean> grants = ctx.startTask(rival + " contends", () -> contest(rival, traffic.againstGrants()));
+        Task<Boolean> grants =
+                ctx.startTask(rival + " contends", () -> isServed(rival) && contest(rival, traffic.againstGrants()));
         do {
             ctx.sleep(ctx.lease().dividedBy(5));
             contest(rival, traffic.againstRenewals());
@@ -142,9 +148,23 @@ public final class NodeFaultTrial {
         return grants.get(Duration.ZERO);
     }
 
+    /** An adapter may report an error as a busy lock, so only a grant shows that the servers respond to it. */
+    private boolean isServed(TestClient rival) throws InterruptedException {
+        try {
+            return !ctx.isAdapter()
+                    || rival.tryAcquire(ctx.request(ctx.newLockName())).isPresent();
+        } catch (LockUnavailableException e) {
+            return false;
+        }
+    }
+
     /** Makes one attempt for each request, and returns false as soon as the servers are unavailable. */
-    private static boolean contest(TestClient rival, List<LockRequest> requests) throws InterruptedException {
+    private boolean contest(TestClient rival, List<LockRequest> requests) throws InterruptedException {
+        long from = ctx.now();
         for (LockRequest request : requests) {
+            if (ctx.isAdapter() && ctx.since(from).compareTo(ADAPTER_CONTEST_LIMIT) > 0) {
+                break;
+            }
             try {
                 rival.tryAcquire(request).ifPresent(rival::release);
             } catch (LockUnavailableException e) {
@@ -167,7 +187,7 @@ public final class NodeFaultTrial {
         if (next.isPresent()) {
             rival.release(next.get());
             assertTrue(
-                    !backend.check(lease),
+                    !((BackendDriver) backendClient.driver()).check(lease),
                     "Hold.check confirmed that %s owns %s after %s was granted it; a stale node has responded",
                     backendClient,
                     lease.name(),
