@@ -23,6 +23,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Isolated;
+import org.redisson.Redisson;
+import org.redisson.api.RedissonClient;
+import org.redisson.config.Config;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisException;
@@ -102,6 +105,29 @@ class WatchdogAdaptersIT {
                 .hasMessageContainingAll("Mutual exclusion:    FAILED", "a client is partitioned");
     }
 
+    @Test
+    void watchdogThatEndsAtItsFirstErrorFails() {
+        System.setProperty(ONLY, "G1_underConnectionReset");
+        assertThatThrownBy(() -> verify("fragile-watchdog", server -> new Watchdog(server) {
+                    @Override
+                    void renew(String name, String owner, Duration lease) {
+                        try {
+                            super.renew(name, owner, lease);
+                        } catch (JedisException e) {
+                            renewals.get(owner).cancel(false);
+                        }
+                    }
+                }))
+                .hasMessageContainingAll("Unsafe if a connection is reset.", "momentary reset");
+    }
+
+    @Test
+    void lateUnlockOfAReentrantLockFails() {
+        System.setProperty(ONLY, "G8_timedOutRequestRacesWithTheSameCaller");
+        assertThatThrownBy(() -> verify("redisson-watchdog", FencedLock::new))
+                .hasMessageContainingAll("Unsafe if a request outlives its timeout.", "of a release was held back");
+    }
+
     /** The locks expire in the stall and go to the rival, which is not the fault of the watchdog. */
     @Test
     void stalledServerIsNoViolation() {
@@ -163,6 +189,34 @@ class WatchdogAdaptersIT {
         public void close() {
             timer.shutdownNow();
             super.close();
+        }
+    }
+
+    /** Redisson's {@code RFencedLock} with its watchdog. */
+    private static final class FencedLock implements LockAdapter {
+        private final RedissonClient redisson;
+
+        FencedLock(InetSocketAddress server) {
+            Config config = new Config().setNettyThreads(2).setLockWatchdogTimeout(LEASE.toMillis());
+            config.useSingleServer()
+                    .setAddress("redis://" + server.getHostString() + ":" + server.getPort())
+                    .setConnectionMinimumIdleSize(1);
+            redisson = Redisson.create(config);
+        }
+
+        @Override
+        public boolean tryLock(String name, String owner, Duration lease) {
+            return redisson.getFencedLock(name).tryLockAndGetToken() != null;
+        }
+
+        @Override
+        public void unlock(String name, String owner) {
+            redisson.getFencedLock(name).unlock();
+        }
+
+        @Override
+        public void close() {
+            redisson.shutdown(0, 2, TimeUnit.SECONDS);
         }
     }
 }

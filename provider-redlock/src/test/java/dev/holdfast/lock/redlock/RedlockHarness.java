@@ -130,9 +130,7 @@ final class RedlockHarness implements Harness {
     @Override
     public List<Injection> injections(Fault fault) throws Exception {
         List<Injection> injections = new ArrayList<>(Harness.super.injections(fault));
-        if (fault == Fault.CLOCK_JUMP) {
-            injections.add(new ClockJumpOnAVoter());
-        } else if (fault == Fault.MEMORY_PRESSURE) {
+        if (fault == Fault.MEMORY_PRESSURE) {
             injections.add(new FullMemory());
         }
         return injections;
@@ -174,45 +172,6 @@ final class RedlockHarness implements Harness {
     @Override
     public void close() {
         nodes.forEach(Node::close);
-    }
-
-    /** A minority is down while the locks are acquired. After it returns, the clock of a voting node jumps ahead. */
-    private final class ClockJumpOnAVoter implements Injection {
-        private final Duration jump = Duration.ofHours(1);
-        private final ServerNode needed = aged.get(0);
-        private final List<ServerNode> down = aged.subList(Tally.quorum(aged.size()), aged.size());
-
-        @Override
-        public String name() {
-            return "the clock of " + needed.name() + " jumps 60 minutes ahead; the quorum depends on that node because "
-                    + down.stream().map(ServerNode::name).collect(Collectors.joining(" and "))
-                    + " were down when the locks were acquired";
-        }
-
-        @Override
-        public void strike(Callable<?> last) throws Exception {
-            for (ServerNode node : down) {
-                node.kill();
-            }
-            try {
-                last.call();
-            } finally {
-                for (ServerNode node : down) {
-                    node.restart();
-                }
-            }
-            needed.shiftClock(jump);
-        }
-
-        @Override
-        public boolean hasStruck() throws Exception {
-            return needed.clockShift().minus(jump).abs().compareTo(Duration.ofSeconds(5)) < 0;
-        }
-
-        @Override
-        public void heal() throws Exception {
-            needed.shiftClock(Duration.ZERO);
-        }
     }
 
     /** Fills the memory of all nodes, none of which may evict keys. */

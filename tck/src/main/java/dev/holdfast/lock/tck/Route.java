@@ -48,6 +48,11 @@ public interface Route extends AutoCloseable {
         throw new MissingHook("Route.cut");
     }
 
+    /** Like {@link #cut}, but only for the server at this index of {@link Harness#nodes()}. */
+    default void cutNode(int index) {
+        throw new MissingHook("Route.cutNode");
+    }
+
     /** Heals the route: ends all its faults. */
     default void mend() {}
 

@@ -72,6 +72,9 @@ final class Disk implements AutoCloseable {
             throw new IOException(output);
         }
         mount();
+        // Syncing this marker just before a loss would also commit the new sizes of the server's files without their
+        // data, and a server may refuse to start with such a file.
+        write("synced", true);
         // The server may run as any user.
         Files.setPosixFilePermissions(Files.createDirectory(data()), PosixFilePermissions.fromString("rwxrwxrwx"));
         Runtime.getRuntime().addShutdownHook(new Thread(this::close, "tck-disk"));
@@ -99,7 +102,6 @@ final class Disk implements AutoCloseable {
     /** Cuts the power; no further write reaches the disk. */
     void losePower() throws IOException {
         losses++;
-        write("synced", true);
         write("unsynced", false);
         Host.run(
                 "perl",
@@ -136,9 +138,7 @@ final class Disk implements AutoCloseable {
 
     /** Returns whether the synced marker survived the last power loss and the unsynced marker did not. */
     boolean hasLostUnsynced() throws IOException {
-        return losses > 0
-                && read("synced").equals(markerText())
-                && !read("unsynced").equals(markerText());
+        return losses > 0 && !read("synced").isEmpty() && !read("unsynced").equals(markerText());
     }
 
     /** Backs up the server's data. */

@@ -108,10 +108,19 @@ public final class LinkRoute implements Route {
 
     @Override
     public void delayNode(int index, Duration each) {
+        link(index, "Route.delayNode").delay(each);
+    }
+
+    @Override
+    public void cutNode(int index) {
+        link(index, "Route.cutNode").cut();
+    }
+
+    private Link link(int index, String hook) {
         if (index >= links.size()) {
-            throw new MissingHook("Route.delayNode", "the route has no separate link to each node");
+            throw new MissingHook(hook, "the route has no separate link to each node");
         }
-        links.get(index).delay(each);
+        return links.get(index);
     }
 
     @Override

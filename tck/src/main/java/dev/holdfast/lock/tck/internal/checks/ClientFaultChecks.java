@@ -6,9 +6,11 @@ import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
+import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
@@ -17,6 +19,7 @@ import dev.holdfast.lock.tck.internal.fault.FaultScenario;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Leases;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.report.Event;
 import dev.holdfast.lock.tck.internal.trial.Clients;
 import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
 import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
@@ -151,6 +154,9 @@ public interface ClientFaultChecks {
                     next.isPresent() ? next.get() : acquireAfterFault(ctx, modes, b, x, "its holder has released it");
             scenario.compareTokens(last, FaultScenario.tokenOrZero(held));
             recordAttemptOnHeldLock(scenario, ctx.newClient(), last, "B holds it");
+            if (ctx.isAdapter(LockKind.WATCHDOG) || ctx.isAdapter(LockKind.SESSION)) {
+                assertKeptAfterMomentaryReset(ctx, b);
+            }
         });
     }
 
@@ -239,6 +245,24 @@ public interface ClientFaultChecks {
         rival.release(
                 acquireAfterFault(ctx, Modes.EXCLUSIVE, rival, renewed.name(), "its holder cannot reach the server"));
         rival.release(foreign);
+    }
+
+    /** Nothing but {@code isHeld} tells a holder of a momentary reset, so the library must go on renewing its lock. */
+    private static void assertKeptAfterMomentaryReset(CheckContext ctx, TestClient rival) throws Exception {
+        TestClient client = Clients.connected(ctx);
+        Lease held = client.assertAcquires(ctx.request(ctx.newLockName()));
+        Route proxies = client.proxies();
+        if (ctx.isAdapter(LockKind.WATCHDOG)) {
+            // The reset must hit a renewal, because a driver may replace an idle connection unnoticed.
+            proxies.holdRequestsAfter(0, false);
+            ctx.timing().waitUntil("the watchdog renews " + held.name(), ctx.lease(), () -> proxies.requestsSeen() > 0);
+        }
+        proxies.cut();
+        proxies.mend();
+        ctx.events().add(client.toString(), Event.Kind.NOTE, "has its connections reset once, and can reconnect");
+        ctx.sleep(ctx.serverExpiry().plus(CheckContext.SLACK));
+        LeaseProbe.assertExcludes(
+                ctx, held, rival, "the lock did not outlast a momentary reset, and its holder was not told");
     }
 
     /** Requests the default lease, so that a holder whose lock is taken away does not notice that before the probe. */

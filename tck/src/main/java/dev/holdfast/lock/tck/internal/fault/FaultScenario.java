@@ -157,6 +157,13 @@ public final class FaultScenario {
         ctx.events().fault(description);
     }
 
+    /** Records a part of the scenario that the harness cannot run, for the report. */
+    void recordOmission(String reason) {
+        if (!injections.contains(reason)) {
+            injections.add(0, reason);
+        }
+    }
+
     /** Records that the property was observed to hold. */
     public void recordPreserved(Property property) {
         if (applies(property)) {

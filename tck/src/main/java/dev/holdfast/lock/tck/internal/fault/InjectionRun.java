@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 /** Runs one server fault injection while locks are held, and probes those locks during the fault and after healing. */
 final class InjectionRun {
@@ -88,6 +89,8 @@ final class InjectionRun {
             holder.assertReleases(lease);
         }
         Duration leaseTime = longestLease(holder);
+        BareQuorums quorums = new BareQuorums(scenario);
+        List<Lease> onBareQuorums = new ArrayList<>();
         // If the lock refuses all grants during the fault, only an earlier lease can show that it keeps exclusion.
         List<Lease> earlier = new ArrayList<>();
         for (String name : newLocks(List.of(Modes.EXCLUSIVE), mayRefuse() ? 1 : 0)) {
@@ -99,6 +102,7 @@ final class InjectionRun {
                 injection.name());
         healed.set(false);
         injection.strike(() -> {
+            onBareQuorums.addAll(quorums.acquire(leaseTime));
             try {
                 for (String name : heldLocks) {
                     held.add(hold(holder, modesOf(name).holder(ctx.request(name).fixedLease(leaseTime))));
@@ -123,9 +127,11 @@ final class InjectionRun {
         assertConclusive(
                 injection.hasStruck(), "not injected: the servers show nothing of the fault: %s", injection.name());
 
-        probe(rival);
+        probe(rival, Stream.concat(onBareQuorums.stream(), held.stream()).toList());
         heal();
-        probe(rival);
+        // A lost node returns by a restart. If that erases a necessary vote, the verdict on restarts says so.
+        probe(rival, held);
+        quorums.close();
         close();
     }
 
@@ -147,7 +153,7 @@ final class InjectionRun {
     }
 
     private Modes modesOf(String name) {
-        return Objects.requireNonNull(modesOf.get(name));
+        return modesOf.getOrDefault(name, Modes.EXCLUSIVE);
     }
 
     /** A reader joins another that then leaves, so that the servers must also keep these two changes. */
@@ -207,13 +213,13 @@ final class InjectionRun {
     }
 
     /** Probes all locks with a newly opened client and with one that was opened before the fault. */
-    private void probe(TestClient rival) throws Exception {
+    private void probe(TestClient rival, List<Lease> leases) throws Exception {
         long from = ctx.now();
         List<TestClient> contenders = new ArrayList<>();
         tryOpenClient(from).ifPresent(contenders::add);
         clients.addAll(contenders);
         contenders.add(rival);
-        for (Lease lease : held) {
+        for (Lease lease : leases) {
             for (TestClient contender : contenders) {
                 probeHeldLock(contender, lease, from);
             }

@@ -415,15 +415,26 @@ public final class TckRun {
 
     /** Explains a failure that the provider's packaging or declarations have caused, and not a broken rule. */
     private Optional<String> setupProblem(CheckContext failed, Throwable failure) throws Exception {
-        if (FailureAnalysis.cause(failure, LockRefusedException.class).isEmpty()) {
-            return FailureAnalysis.classPathProblem(failure);
+        if (FailureAnalysis.cause(failure, LockRefusedException.class).isPresent()) {
+            return diagnose(failed, TokenCounterDiagnosis::probe);
         }
+        Optional<String> problem = FailureAnalysis.classPathProblem(failure);
+        return problem.isEmpty() && failed.isAdapter() && failure instanceof AssertionError && !routesBypassed
+                ? diagnose(failed, ConnectionDiagnosis::probe)
+                : problem;
+    }
+
+    private interface Diagnosis {
+        Optional<String> probe(CheckContext ctx) throws Exception;
+    }
+
+    private Optional<String> diagnose(CheckContext failed, Diagnosis suspicion) throws Exception {
         AtomicReference<Optional<String>> diagnosis = new AtomicReference<>(Optional.empty());
         CheckContext ctx =
                 new CheckContext(failed.harness(), Objects.requireNonNull(settings), false, List.of(Modes.EXCLUSIVE));
         // If the probe fails too, it gives no diagnosis, and the original failure is reported.
         new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS))
-                .run(() -> diagnosis.set(TokenCounterDiagnosis.probe(ctx)));
+                .run(() -> diagnosis.set(suspicion.probe(ctx)));
         return Objects.requireNonNull(diagnosis.get());
     }
 }

@@ -412,6 +412,16 @@ public final class InterleavingTrial {
         if (client.awaitCalls()) {
             leases.stream().filter(Lease::isHeld).forEach(client::release);
             useUntilBlocked(other, otherCalls);
+            if (ctx.isAdapter()
+                    && plan.operation() == SweptOperation.RELEASE
+                    && ctx.effective().hold() == HoldModel.LEASE) {
+                // Before the expiry, a reentrant lock would count a second hold, and the late release would end only
+                // the first.
+                Duration lease = plan.rival() == Rival.SAME_CALLER
+                        ? ctx.serverExpiry()
+                        : request().lease();
+                ctx.sleep(lease.plus(CheckContext.SLACK));
+            }
             second = tryAcquire(client, ctx.serverExpiry().plus(ctx.handoffLimit()));
         }
         if (second.isEmpty()) {

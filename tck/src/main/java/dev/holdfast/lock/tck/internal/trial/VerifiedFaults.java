@@ -61,9 +61,10 @@ public final class VerifiedFaults {
             throws InterruptedException {
         for (int i = 1; ; i++) {
             Lease lease = client.warmUp().assertAcquires(request.apply(ctx.newLockName()));
+            long before = disturbedBytes(ctx, client);
             fault.run();
             ReleaseOutcome outcome = client.release(lease);
-            if (outcome == ReleaseOutcome.UNKNOWN) {
+            if (outcome == ReleaseOutcome.UNKNOWN || disturbedBytes(ctx, client) > before) {
                 return lease;
             }
             assertConclusive(i < MAX_INJECTIONS, "not injected: %s's release got a response: %s", client, outcome);
@@ -83,9 +84,25 @@ public final class VerifiedFaults {
             Optional<Lease> lease =
                     client.tryAcquire(ctx.isAdapter() ? ctx.request(x) : modes.holder(ctx.requestWithDefaultLease(x)));
             assertConclusive(
-                    ctx.isAdapter() && lease.isEmpty(), "not injected: %s still got a response: %s", client, lease);
+                    ctx.isAdapter() && (lease.isEmpty() || disturbedBytes(ctx, client) > 0),
+                    "not injected: %s still got a response: %s",
+                    client,
+                    lease);
+            lease.ifPresent(client::release);
         } catch (LockUnavailableException e) {
             ctx.log("the fault is active: " + e.getMessage());
         }
+    }
+
+    /**
+     * Returns how many bytes an adapter's proxies have dropped or held back, because a library may hide an error or repeat
+     * its request. Returns 0 for a provider, which must report an unknown outcome.
+     */
+    private static long disturbedBytes(CheckContext ctx, TestClient client) {
+        return ctx.isAdapter()
+                ? client.proxies().links().stream()
+                        .mapToLong(link -> link.droppedBytes() + link.delayedBytes())
+                        .sum()
+                : 0;
     }
 }
