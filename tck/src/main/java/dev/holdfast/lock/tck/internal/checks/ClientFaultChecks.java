@@ -1,17 +1,16 @@
 package dev.holdfast.lock.tck.internal.checks;
 
-import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
+import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
@@ -20,15 +19,16 @@ import dev.holdfast.lock.tck.internal.fault.FaultScenario;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Leases;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.report.Event;
+import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
+import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
+import dev.holdfast.lock.tck.internal.trial.Victim;
 import java.util.Optional;
-import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Checks exclusion and token order under faults of a client and its network. */
 public interface ClientFaultChecks {
-    /** How often to retry a fault that may hit a background request instead of the intended one. */
-    int MAX_INJECTIONS = 5;
-
     @Test
     @Rule({"G1", "G2"})
     @Title("The lock stays safe when its holder crashes")
@@ -104,7 +104,7 @@ public interface ClientFaultChecks {
                 recordExclusion(scenario, held);
                 b.release(lease);
             });
-            assertFaultIsActive(ctx, a);
+            VerifiedFaults.assertActive(ctx, a);
             Lease next = acquireAfterFault(ctx, modes, b, x, "its holder is partitioned for longer than its lease");
             recordExclusion(scenario, held);
             scenario.compareTokens(next, FaultScenario.tokenOrZero(held));
@@ -142,7 +142,7 @@ public interface ClientFaultChecks {
             } else {
                 scenario.recordPreserved(Property.EXCLUSION);
             }
-            assertFaultIsActive(ctx, a);
+            VerifiedFaults.assertActive(ctx, a);
             a.heal();
             next = next.isPresent()
                     ? next
@@ -154,6 +154,9 @@ public interface ClientFaultChecks {
                     next.isPresent() ? next.get() : acquireAfterFault(ctx, modes, b, x, "its holder has released it");
             scenario.compareTokens(last, FaultScenario.tokenOrZero(held));
             recordAttemptOnHeldLock(scenario, ctx.newClient(), last, "B holds it");
+            if (ctx.isAdapter(LockKind.WATCHDOG) || ctx.isAdapter(LockKind.SESSION)) {
+                assertKeptAfterMomentaryReset(ctx, b);
+            }
         });
     }
 
@@ -173,14 +176,15 @@ public interface ClientFaultChecks {
             Lease earlier = b.assertAcquires(modes.rival(ctx.request(x)));
             b.assertReleases(earlier);
             a.dropNextReply();
-            assertFaultIsActive(ctx, modes, a, x);
+            VerifiedFaults.assertActive(ctx, modes, a, x);
             a.heal();
             Lease next = acquireAfterFault(ctx, modes, b, x, "A did not receive its grant and must release it");
             scenario.compareTokens(next, FaultScenario.tokenOrZero(earlier));
             ctx.sleep(ctx.lease().dividedBy(2));
             recordAttemptOnHeldLock(
                     scenario, ctx.newClient(), next, "B holds it, and A undoes an acquire whose response was lost");
-            Lease released = releaseWithoutResponse(ctx, a, y -> modes.holder(ctx.request(y)), a::dropNextReply);
+            Lease released =
+                    VerifiedFaults.releaseWithoutResponse(ctx, a, y -> modes.holder(ctx.request(y)), a::dropNextReply);
             a.heal();
             Lease after =
                     acquireAfterFault(ctx, modes, b, released.name(), "A has released it, and the response was lost");
@@ -205,7 +209,7 @@ public interface ClientFaultChecks {
             scenario.beginFault("an acquire and a release arrive after their callers gave up", b.guarantees());
             String x = ctx.newLockName();
             a.delayNextRequest();
-            assertFaultIsActive(ctx, modes, a, x);
+            VerifiedFaults.assertActive(ctx, modes, a, x);
             Lease next = b.assertAcquires(modes.rival(ctx.request(x)));
             ctx.conditions().requestDelayed(x, a.awaitCalls());
             if (ctx.isAdapter()) {
@@ -218,7 +222,7 @@ public interface ClientFaultChecks {
                     scenario, ctx.newClient(), next, "B holds it, and an acquire that A abandoned has arrived");
             ctx.conditions().trialPassed(x);
             a.heal();
-            Lease held = releaseWithoutResponse(
+            Lease held = VerifiedFaults.releaseWithoutResponse(
                     ctx, a, y -> modes.holder(ctx.request(y)).fixedLease(ctx.lease()), a::delayNextRequest);
             Lease after = acquireAfterFault(ctx, modes, b, held.name(), "A's lease has ended");
             scenario.compareTokens(after, FaultScenario.tokenOrZero(held));
@@ -241,6 +245,24 @@ public interface ClientFaultChecks {
         rival.release(
                 acquireAfterFault(ctx, Modes.EXCLUSIVE, rival, renewed.name(), "its holder cannot reach the server"));
         rival.release(foreign);
+    }
+
+    /** Nothing but {@code isHeld} tells a holder of a momentary reset, so the library must go on renewing its lock. */
+    private static void assertKeptAfterMomentaryReset(CheckContext ctx, TestClient rival) throws Exception {
+        TestClient client = Clients.connected(ctx);
+        Lease held = client.assertAcquires(ctx.request(ctx.newLockName()));
+        Route proxies = client.proxies();
+        if (ctx.isAdapter(LockKind.WATCHDOG)) {
+            // The reset must hit a renewal, because a driver may replace an idle connection unnoticed.
+            proxies.holdRequestsAfter(0, false);
+            ctx.timing().waitUntil("the watchdog renews " + held.name(), ctx.lease(), () -> proxies.requestsSeen() > 0);
+        }
+        proxies.cut();
+        proxies.mend();
+        ctx.events().add(client.toString(), Event.Kind.NOTE, "has its connections reset once, and can reconnect");
+        ctx.sleep(ctx.serverExpiry().plus(CheckContext.SLACK));
+        LeaseProbe.assertExcludes(
+                ctx, held, rival, "the lock did not outlast a momentary reset, and its holder was not told");
     }
 
     /** Requests the default lease, so that a holder whose lock is taken away does not notice that before the probe. */
@@ -274,43 +296,6 @@ public interface ClientFaultChecks {
             scenario.recordPreserved(Property.EXCLUSION);
         } else if (scenario.isClaimed(Property.EXCLUSION)) {
             assertTrue(Leases.hasExpired(ctx, held), "%s is not held any more, although %s", held, reason);
-        }
-    }
-
-    /**
-     * Returns a lease whose release was hit by the fault. Retries with a new lease if the fault hit a background
-     * request.
-     */
-    private static Lease releaseWithoutResponse(
-            CheckContext ctx, TestClient client, Function<String, LockRequest> request, Runnable fault)
-            throws InterruptedException {
-        for (int i = 1; ; i++) {
-            Lease lease = client.warmUp().assertAcquires(request.apply(ctx.newLockName()));
-            fault.run();
-            ReleaseOutcome outcome = client.release(lease);
-            if (outcome == ReleaseOutcome.UNKNOWN) {
-                return lease;
-            }
-            assertConclusive(i < MAX_INJECTIONS, "not injected: %s's release got a response: %s", client, outcome);
-            client.heal();
-        }
-    }
-
-    /** Verifies that the fault is active, so that the client gets no response. */
-    static void assertFaultIsActive(CheckContext ctx, TestClient client) throws InterruptedException {
-        assertFaultIsActive(ctx, Modes.EXCLUSIVE, client, ctx.newLockName());
-    }
-
-    private static void assertFaultIsActive(CheckContext ctx, Modes modes, TestClient client, String x)
-            throws InterruptedException {
-        try {
-            // Another library may leave a grant of unknown outcome to expire, and may report an error as busy.
-            Optional<Lease> lease =
-                    client.tryAcquire(ctx.isAdapter() ? ctx.request(x) : modes.holder(ctx.requestWithDefaultLease(x)));
-            assertConclusive(
-                    ctx.isAdapter() && lease.isEmpty(), "not injected: %s still got a response: %s", client, lease);
-        } catch (LockUnavailableException e) {
-            ctx.log("the fault is active: " + e.getMessage());
         }
     }
 }

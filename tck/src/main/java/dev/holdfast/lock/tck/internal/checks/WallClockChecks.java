@@ -17,6 +17,8 @@ import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
+import dev.holdfast.lock.tck.internal.trial.Processes;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
 import dev.holdfast.lock.tck.process.WallClock;
@@ -135,7 +137,7 @@ public interface WallClockChecks {
             // This comes first, because the rival is rightly granted a lock whose lease has expired.
             Processes.assertHolds(process, x, "its wall clock had jumped by " + by);
             rival.get(Duration.ZERO);
-            assertEquals("the result of a wait across a wall clock jump", "busy", response);
+            assertEquals("the result of a wait across a wall clock jump", "busy", Processes.assertAvailable(response));
             ctx.timing().assertNotBefore("the wait ended", from, to, limit);
             ctx.timing()
                     .assertWithin("its wait of " + Describe.duration(limit), from, to, limit.plus(CheckContext.SLACK));
@@ -146,7 +148,7 @@ public interface WallClockChecks {
         jump(ctx, clock, Duration.ofHours(1));
         long freed = ctx.now();
         a.assertReleases(held);
-        String response = process.answer(Duration.ofSeconds(21));
+        String response = Processes.assertAvailable(process.answer(Duration.ofSeconds(21)));
         assertTrue(response.startsWith("granted"), "A released %s, but a waiting process got \"%s\"", y, response);
         ctx.timing().assertWithin("granting the lock after its release", freed, ctx.now(), ctx.handoffLimit());
         Processes.assertHolds(process, x, "its wall clock had jumped three times");

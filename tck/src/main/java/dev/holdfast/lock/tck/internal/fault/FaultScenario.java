@@ -157,6 +157,13 @@ public final class FaultScenario {
         ctx.events().fault(description);
     }
 
+    /** Records a part of the scenario that the harness cannot run, for the report. */
+    void recordOmission(String reason) {
+        if (!injections.contains(reason)) {
+            injections.add(0, reason);
+        }
+    }
+
     /** Records that the property was observed to hold. */
     public void recordPreserved(Property property) {
         if (applies(property)) {
@@ -272,9 +279,12 @@ public final class FaultScenario {
                     || (property == Property.TOKEN_ORDER && effective.fencing().compareTo(Fencing.ORDERED) < 0);
             boolean unproved = claimed && !refuted.contains(property) && !preserved.contains(property);
             if (unproved && !checkFailed) {
+                String remedy = ctx.isAdapter()
+                        ? "use a longer watchdog lease or session"
+                        : "configure longer leases with Harness.lasting()";
                 failures.add(property + " under " + fault
                         + " is claimed and was not proved: no lease or token outlasted"
-                        + " the fault (configure longer leases with Harness.lasting()); injected: " + injections);
+                        + " the fault (" + remedy + "); injected: " + injections);
             }
             MatrixCell.Evidence evidence;
             if (refuted.contains(property)) {
