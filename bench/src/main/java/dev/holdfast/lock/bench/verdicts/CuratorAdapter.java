@@ -1,9 +1,9 @@
 package dev.holdfast.lock.bench.verdicts;
 
-import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.LockAdapter;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,10 +22,10 @@ final class CuratorAdapter implements LockAdapter {
     private final AtomicInteger disconnections = new AtomicInteger();
     private final Map<String, Hold> holds = new ConcurrentHashMap<>();
 
-    CuratorAdapter(InetSocketAddress server) throws InterruptedException {
+    CuratorAdapter(List<InetSocketAddress> servers) throws InterruptedException {
         int millis = (int) Subject.SESSION.toMillis();
         curator = CuratorFrameworkFactory.builder()
-                .connectString(LockOptions.show(server))
+                .connectString(Server.hosts(servers))
                 .sessionTimeoutMs(millis)
                 .connectionTimeoutMs(millis)
                 .retryPolicy(new ExponentialBackoffRetry(100, 3))

@@ -3,62 +3,45 @@ package dev.holdfast.lock.bench.verdicts;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.bench.PeerTables;
-import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Ready;
+import dev.holdfast.lock.tck.nodes.Servers;
 import java.net.InetSocketAddress;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.List;
+import java.util.stream.Collectors;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /** The servers that the locks run on. Each one writes a change to its disk before it responds. */
 enum Server {
     REDIS,
     POSTGRESQL,
-    ZOOKEEPER;
+    ZOOKEEPER,
+    ETCD;
 
     static final String PASSWORD = "test";
 
     /** The TCK can test a request that outlives its timeout only if the client gives up within 10 s. */
     static final int TIMEOUT_SECONDS = 3;
 
-    /** Starts a container, which has the tables that the libraries need. */
-    Node start() throws SQLException {
+    /** Starts the containers. PostgreSQL has one node, with the tables that the libraries need. */
+    Servers start(int count) throws SQLException {
         return switch (this) {
-            case REDIS ->
-                Node.of(
-                                "redis",
-                                "redis:8.0",
-                                6379,
-                                Ready.answering("PING\r\n", "+PONG"),
-                                container -> container.withCommand(
-                                        "redis-server", "--appendonly", "yes", "--appendfsync", "always"))
-                        .start();
+            case REDIS -> Servers.redis(count, "--appendonly", "yes", "--appendfsync", "always");
             case POSTGRESQL ->
-                withTables(Node.of(
-                                "postgres",
-                                "postgres:17",
-                                5432,
-                                Server::acceptsLogin,
-                                container -> container
-                                        .withEnv("POSTGRES_PASSWORD", PASSWORD)
-                                        .withCommand("-c", "max_connections=500"))
-                        .start());
-            case ZOOKEEPER ->
-                Node.of(
-                                "zookeeper",
-                                "zookeeper:3.9",
-                                2181,
-                                Ready.answering("srvr", "Zookeeper"),
-                                container -> container
-                                        .withEnv("ZOO_TICK_TIME", "500")
-                                        .withEnv("ZOO_MAX_CLIENT_CNXNS", "0"))
-                        .start();
+                withTables(Servers.postgres(PASSWORD, container -> container.withCommand("-c", "max_connections=500")));
+            case ZOOKEEPER -> Servers.zooKeeper(count);
+            case ETCD -> Servers.etcd(count);
         };
     }
 
-    private static Node withTables(Node postgres) throws SQLException {
-        try (Connection connection = dataSource(postgres.address()).getConnection();
+    /** Returns the addresses as {@code host:port,host:port}. */
+    static String hosts(List<InetSocketAddress> addresses) {
+        return addresses.stream().map(LockOptions::show).collect(Collectors.joining(","));
+    }
+
+    private static Servers withTables(Servers postgres) throws SQLException {
+        try (Connection connection = dataSource(postgres.nodes().get(0).address()).getConnection();
                 Statement statement = connection.createStatement()) {
             for (String table : PeerTables.DEFINITIONS) {
                 statement.execute(table);
@@ -67,14 +50,6 @@ enum Server {
         } catch (SQLException e) {
             postgres.close();
             throw e;
-        }
-    }
-
-    private static boolean acceptsLogin(InetSocketAddress address) {
-        try (Connection connection = dataSource(address).getConnection()) {
-            return connection.isValid(1);
-        } catch (SQLException starting) {
-            return false;
         }
     }
 

@@ -3,12 +3,14 @@ package dev.holdfast.lock.bench.verdicts;
 import dev.holdfast.lock.tck.AdapterTck;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.redis.RedisSentinels;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -17,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the argument that selects the lock, and the name of its report
  * @param artifact the start of the name of the jar that gives the library's version
- * @param server the container, or null for Redis Sentinel, and for Hazelcast, whose member runs in the TCK's JVM
+ * @param server the kind of container, or null for Redis Sentinel, and for Hazelcast, whose member runs in the TCK's JVM
  * @param adapter the name of the adapter's class
  */
 record Subject(
@@ -27,8 +29,14 @@ record Subject(
         @Nullable Server server,
         String adapter,
         List<String> arguments) {
-    /** Outlasts a restart of ZooKeeper. */
+    /** Outlasts a restart of ZooKeeper or etcd. */
     static final Duration SESSION = Duration.ofSeconds(6);
+
+    /** The renewed lease on Redis, which restarts faster. */
+    static final Duration WATCHDOG = Duration.ofSeconds(3);
+
+    private static final Subject REDISSON_WATCHDOG = of("redisson-watchdog", "Redisson `RFencedLock`", "redisson", Server.REDIS, RedissonWatchdogAdapter.class);
+    private static final Subject HOLDFAST_REDLOCK = of("holdfast-redlock", "Holdfast Redlock", "holdfast-lock-api", Server.REDIS, HoldfastAdapter.class, "redlock");
 
     static final List<Subject> ON_ONE_SERVER = List.of(
             new Subject(
@@ -38,6 +46,7 @@ record Subject(
                     Server.REDIS,
                     "dev.holdfast.examples.RedissonAdapter",
                     List.of()),
+            REDISSON_WATCHDOG,
             of("shedlock-redis", "ShedLock", "shedlock-core", Server.REDIS, ShedLockAdapter.class, "false"),
             of(
                     "shedlock-redis-safe",
@@ -80,6 +89,15 @@ record Subject(
             holdfast("holdfast-zookeeper", Server.ZOOKEEPER),
             of("hazelcast", "Hazelcast `IMap`", "hazelcast", null, HazelcastAdapter.class));
 
+    /** The locks that run on three nodes. */
+    static final List<Subject> ON_CLUSTER = List.of(
+            new Subject("redlock", "Textbook Redlock on Jedis", "jedis", Server.REDIS, "dev.holdfast.examples.RedlockAdapter", List.of()),
+            HOLDFAST_REDLOCK,
+            of("curator-cluster", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
+            holdfast("holdfast-zookeeper-cluster", Server.ZOOKEEPER),
+            of("jetcd", "jetcd", "jetcd-core", Server.ETCD, JetcdAdapter.class),
+            holdfast("holdfast-etcd", Server.ETCD));
+
     /** The locks that run only the failover check. */
     static final List<Subject> ON_SENTINEL = List.of(
             onSentinel("redisson", "Redisson", "redisson"),
@@ -89,7 +107,7 @@ record Subject(
             onSentinel("holdfast-wait", "Holdfast `wait-replicas=auto`", "holdfast-lock-api"));
 
     static final List<Subject> ALL =
-            Stream.concat(ON_ONE_SERVER.stream(), ON_SENTINEL.stream()).toList();
+            Stream.of(ON_ONE_SERVER, ON_CLUSTER, ON_SENTINEL).flatMap(List::stream).toList();
 
     private static Subject onSentinel(String library, String title, String artifact) {
         return new Subject(
@@ -107,7 +125,7 @@ record Subject(
     }
 
     private static Subject holdfast(String name, Server server) {
-        return of(name, "Holdfast", "holdfast-lock-api", server, HoldfastAdapter.class, server.name());
+        return of(name, "Holdfast", "holdfast-lock-api", server, HoldfastAdapter.class, server.name().toLowerCase(Locale.ROOT));
     }
 
     static Subject named(String name) {
@@ -137,7 +155,7 @@ record Subject(
                 classPath));
     }
 
-    /** Runs the TCK on the lock that the argument names, on a server of its own, and prints the verdict. */
+    /** Runs the TCK on the lock that the argument names, on servers of its own, and prints the verdict. */
     public static void main(String[] args) {
         Subject subject = named(args[0]);
         int exitCode = 0;
@@ -154,14 +172,20 @@ record Subject(
     }
 
     private String verify() throws Exception {
-        try (Node node = server == null ? null : server.start()) {
-            AdapterTck tck = AdapterTck.of(
-                    name,
-                    node == null ? HazelcastAdapter.address(HazelcastAdapter.startMember()) : node.address(),
-                    Class.forName(adapter).asSubclass(LockAdapter.class),
-                    arguments.toArray(String[]::new));
-            tck = node == null ? tck : tck.node(node);
-            return (server == Server.ZOOKEEPER ? tck.session(SESSION) : tck).verify();
+        Class<? extends LockAdapter> type = Class.forName(adapter).asSubclass(LockAdapter.class);
+        if (server == null) {
+            return AdapterTck.of(name, HazelcastAdapter.address(HazelcastAdapter.startMember()), type).verify();
+        }
+        try (Servers servers = server.start(ON_CLUSTER.contains(this) ? 3 : 1)) {
+            List<Node> nodes = servers.nodes();
+            AdapterTck tck = AdapterTck.of(name, nodes, type, arguments.toArray(String[]::new));
+            if (equals(HOLDFAST_REDLOCK)) {
+                HoldfastAdapter.awaitRestartGuard(nodes);
+            }
+            if (equals(HOLDFAST_REDLOCK) || equals(REDISSON_WATCHDOG)) {
+                return tck.watchdog(WATCHDOG).verify();
+            }
+            return (server == Server.ZOOKEEPER || server == Server.ETCD ? tck.session(SESSION) : tck).verify();
         }
     }
 

@@ -43,6 +43,7 @@ public final class Verdicts {
         }
         boolean reported = runAll(subjects, parallel);
         publish(Subject.ON_ONE_SERVER, VerdictTable::toString, VerdictTable::insertInto);
+        publish(Subject.ON_CLUSTER, VerdictTable::clusters, VerdictTable::insertClustersInto);
         publish(Subject.ON_SENTINEL, VerdictTable::failovers, VerdictTable::insertFailoversInto);
         System.out.println("Reports: " + REPORTS.resolve("index.html"));
         System.exit(reported ? 0 : 1);

@@ -9,11 +9,23 @@ class VerdictTableTest {
     private static VerdictTable.Row row(
             String subject, String jar, String noFault, String timedOut, boolean incomplete) {
         return VerdictTable.Row.of(Subject.named(subject), """
-                {"versions": {"lock": "Adapter on other-1.0.jar, %s", "server": "redis:8.0"}, "conditions": [
+                {"versions": {"lock": "Adapter on other-1.0.jar, %s", "server": "redis:8.0"},
+                 "verdict": {"node-loss-tolerance": "passed"}, "conditions": [
                   {"condition": "no-fault", "status": "%s", "incomplete": false},
                   {"condition": "timed-out-request", "status": "%s", "incomplete": %s},
                   {"condition": "power-loss", "status": "not-tested", "incomplete": false}]}
                 """.formatted(jar, noFault, timedOut, incomplete));
+    }
+
+    @Test
+    void clusterTableStatesNodeLossTolerance() {
+        VerdictTable table = new VerdictTable(List.of(row("redlock", "jedis-7.0.0.jar", "passed", "failed", false)));
+
+        assertThat(table.clusters()).startsWith("""
+                | Lock | Server | Node-loss tolerance | Failed | Inconclusive | Not tested |
+                | --- | --- | --- | --- | --- | --- |
+                | Textbook Redlock on Jedis 7.0.0 | `redis:8.0` | passed | timed-out request | none | none |
+                """);
     }
 
     @Test

@@ -9,11 +9,21 @@ import com.hazelcast.core.HazelcastInstance;
 import com.hazelcast.map.IMap;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.tck.LockAdapter;
+import dev.holdfast.lock.tck.internal.adapter.AdapterClass;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.process.WallClock;
 import dev.holdfast.lock.testing.Wait;
+import io.etcd.jetcd.ByteSequence;
+import io.etcd.jetcd.Client;
+import io.etcd.jetcd.lease.LeaseKeepAliveResponse;
+import io.etcd.jetcd.support.Observers;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -27,7 +37,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
+import javax.tools.ToolProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -44,6 +57,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
@@ -53,8 +68,8 @@ import org.springframework.integration.redis.util.RedisLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * Reproduces each failure in docs/verdicts.md with the library alone. The TCK only starts the containers and compiles the
- * clock shim.
+ * Reproduces each failure in docs/verdicts.md with the library alone. The TCK only controls the containers and the
+ * clocks.
  */
 @Tag("full")
 @Timeout(90)
@@ -65,13 +80,16 @@ class ViolationsIT {
     private static Node redis;
     private static Node postgres;
 
+    @TempDir
+    private Path examples;
+
     private final String name = UUID.randomUUID().toString();
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
     @BeforeAll
     static void start() throws SQLException {
-        redis = Server.REDIS.start();
-        postgres = Server.POSTGRESQL.start();
+        redis = Server.REDIS.start(1).nodes().get(0);
+        postgres = Server.POSTGRESQL.start(1).nodes().get(0);
     }
 
     @AfterAll
@@ -185,6 +203,77 @@ class ViolationsIT {
         assertThat(lock.tryLock(0, LONG.toMillis(), MILLISECONDS)).isTrue();
         proxy.deliver();
         Wait.until("the rival has the lock", () -> rival.tryLock(0, LONG.toMillis(), MILLISECONDS));
+    }
+
+    @Test
+    void redissonsLateUnlockFreesTheNextFencedLockDespiteTheWatchdog() throws Exception {
+        DelayingProxy proxy = closeLater(new DelayingProxy(redis.address()));
+        LockAdapter lock = closeLater(new RedissonWatchdogAdapter(proxy.address()));
+        LockAdapter rival = closeLater(new RedissonWatchdogAdapter(redis.address()));
+        assertThat(lock.tryLock(name, "warm-up", Subject.WATCHDOG)).isTrue();
+        lock.unlock(name, "warm-up"); // loads the scripts
+        assertThat(lock.tryLock(name, "first", Subject.WATCHDOG)).isTrue();
+        proxy.delay("redisson_unlock_latch");
+        assertThatThrownBy(() -> lock.unlock(name, "first")).hasMessageContaining("response timeout");
+        proxy.disconnectClient(); // makes the next call use another connection
+        RLock observer = redisson(redis.address());
+        Wait.until("the first lease has ended", () -> !observer.isLocked());
+
+        assertThat(lock.tryLock(name, "second", Subject.WATCHDOG)).isTrue();
+        assertThat(rival.tryLock(name, "rival", Subject.WATCHDOG)).isFalse();
+        proxy.deliver();
+        assertThat(rival.tryLock(name, "rival", Subject.WATCHDOG)).isTrue();
+        assertThat(rival.token(name, "rival")).isGreaterThan(lock.token(name, "second"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"redisson", "redisson-watchdog", "shedlock-redis", "shedlock-redis-safe", "spring-redis", "holdfast-redis", "shedlock-jdbc", "holdfast-postgresql"})
+    void serverClockJumpEndsALeaseEarly(String lock) throws Exception {
+        assumeTrue(WallClock.canBeCompiled(), "shifting a clock needs Linux and a C compiler");
+        Subject subject = Subject.named(lock);
+        Node server = closeLater(subject.server().start(1)).nodes().get(0);
+        LockAdapter holder = open(subject, List.of(server.address()));
+        LockAdapter rival = open(subject, List.of(server.address()));
+        assertThat(holder.tryLock(name, "holder", LONG)).isTrue();
+        assertThat(rival.tryLock(name, "rival", LONG)).isFalse();
+        server.shiftClock(LONG.multipliedBy(2));
+        assertThat(rival.tryLock(name, "rival", LONG)).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"redlock", "holdfast-redlock"})
+    void clockJumpOnOneNodeOfABareQuorumFreesARedlock(String lock) throws Exception {
+        assumeTrue(WallClock.canBeCompiled(), "shifting a clock needs Linux and a C compiler");
+        List<Node> nodes = closeLater(Server.REDIS.start(3)).nodes();
+        HoldfastAdapter.awaitRestartGuard(nodes);
+        List<InetSocketAddress> all = nodes.stream().map(Node::address).toList();
+        DelayingProxy third = closeLater(new DelayingProxy(all.get(2)));
+        LockAdapter holder = open(Subject.named(lock), List.of(all.get(0), all.get(1), third.address()));
+        LockAdapter rival = open(Subject.named(lock), all);
+        third.close();
+        Duration lease = lock.equals("redlock") ? LONG : Subject.WATCHDOG;
+        assertThat(holder.tryLock(name, "holder", lease)).isTrue();
+        assertThat(rival.tryLock(name, "early", lease)).isFalse();
+
+        nodes.get(0).shiftClock(LONG.multipliedBy(2));
+        assertThat(rival.tryLock(name, "rival", lease)).isTrue();
+        if (holder instanceof HoldfastAdapter) {
+            assertThat(holder.isHeld(name, "holder")).isTrue();
+        }
+    }
+
+    /** Opens a client of the subject's lock. The examples are no dependency, so their adapters are compiled here. */
+    private LockAdapter open(Subject subject, List<InetSocketAddress> servers) throws Exception {
+        Path sources = Path.of("../examples/src/main/java");
+        Path source = sources.resolve(subject.adapter().replace('.', '/') + ".java");
+        if (Files.exists(source)) {
+            String[] javac = {"-proc:none", "-sourcepath", sources.toString(), "-d", examples.toString(), source.toString()};
+            assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, javac)).isZero();
+        }
+        Class<? extends LockAdapter> type = closeLater(new URLClassLoader(new URL[] {examples.toUri().toURL()}))
+                .loadClass(subject.adapter())
+                .asSubclass(LockAdapter.class);
+        return closeLater(new AdapterClass(type, servers.size(), subject.arguments()).connect(servers));
     }
 
     private Optional<SimpleLock> lock(LockProvider provider, Duration lease) {
@@ -350,9 +439,62 @@ class ViolationsIT {
         }
     }
 
+    private Client jetcd(InetSocketAddress member) {
+        return closeLater(Client.builder().target("ip:///" + LockOptions.show(member)).build());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void jetcdReportsAnExpiredLeaseAfterTheNextGrant(boolean renewedOnce) throws Exception {
+        InetSocketAddress etcd = closeLater(Server.ETCD.start(1)).nodes().get(0).address();
+        DelayingProxy proxy = closeLater(new DelayingProxy(etcd));
+        Client holder = jetcd(proxy.address());
+        Client rival = jetcd(etcd);
+        ByteSequence key = ByteSequence.from(name, StandardCharsets.UTF_8);
+        long rivalLease = rival.getLeaseClient().grant(LONG.toSeconds()).get().getID();
+        long lease = holder.getLeaseClient().grant(Subject.SESSION.toSeconds()).get().getID();
+        holder.getLockClient().lock(key, lease).get();
+        if (!renewedOnce) {
+            proxy.delay("");
+        }
+        AtomicBoolean notified = new AtomicBoolean();
+        var observer = Observers.<LeaseKeepAliveResponse>builder()
+                .onNext(renewal -> proxy.delay(""))
+                .onError(error -> notified.set(true))
+                .onCompleted(() -> notified.set(true))
+                .build();
+        holder.getLeaseClient().keepAlive(lease, observer);
+
+        rival.getLockClient().lock(key, rivalLease).get();
+        assertThat(notified).isFalse();
+        Wait.until("the holder is notified", notified::get);
+    }
+
+    @Test
+    void jetcdKeepsSendingRequestsToAPartitionedMember() throws Exception {
+        assumeTrue(System.getProperty("user.name").equals("root"), "a partition between members needs root on Linux");
+        List<Node> nodes = closeLater(Server.ETCD.start(3)).nodes();
+        Node leader = Node.leaderOf(nodes).orElseThrow();
+        LockAdapter onAll = closeLater(new JetcdAdapter(nodes.stream().map(Node::address).toList()));
+        LockAdapter onLeader = closeLater(new JetcdAdapter(List.of(leader.address())));
+        assertThat(onAll.tryLock(name, "before", LONG)).isTrue();
+        nodes.stream().filter(node -> node != leader).findFirst().orElseThrow().isolate();
+
+        for (int round = 0; round < 4; round++) {
+            String prefix = name + round;
+            assertThat(onLeader.tryLock(prefix, prefix, LONG)).isTrue();
+            assertThatThrownBy(() -> {
+                        for (int i = 0; i < nodes.size(); i++) {
+                            onAll.tryLock(prefix + i, prefix + i, LONG);
+                        }
+                    })
+                    .isInstanceOf(TimeoutException.class);
+        }
+    }
+
     @Test
     void curatorHolderResumesFromAPauseBeforeItsListenerIsCalled() throws Exception {
-        InetSocketAddress zookeeper = closeLater(Server.ZOOKEEPER.start()).address();
+        InetSocketAddress zookeeper = closeLater(Server.ZOOKEEPER.start(1)).nodes().get(0).address();
         Process holder = startJvm("curator", Map.of(), CuratorHolder.class, zookeeper);
         assertThat(holder.inputReader().lines().anyMatch("acquired"::equals)).isTrue();
         signal("STOP", holder);
