@@ -27,6 +27,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class SamplesTest {
     private static final String IMPORTS = """
+            import dev.holdfast.examples.RedlockAdapter;
             import dev.holdfast.lock.*;
             import dev.holdfast.lock.etcd.*;
             import dev.holdfast.lock.jdbc.*;

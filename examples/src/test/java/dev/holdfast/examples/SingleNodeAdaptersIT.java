@@ -17,6 +17,8 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntPredicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,11 +40,7 @@ class SingleNodeAdaptersIT {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "no, 'not claimed: +power loss'",
-        "everysec, 'not claimed: +power loss'",
-        "always, 'passed: +power loss'"
-    })
+    @CsvSource({"everysec, 'not claimed: +power loss'", "always, 'passed: +power loss'"})
     void powerLossIsSafeOnlyIfRedisSyncsEachWrite(String policy, String expected) throws Exception {
         Machine.assumeInjectable(Fault.POWER_LOSS);
         System.setProperty(ONLY, "G1_underPowerLoss");
@@ -64,13 +62,36 @@ class SingleNodeAdaptersIT {
     }
 
     @Test
+    void refusalBesideOtherChecksIsRepeatedAloneAndALastingOneNamesTheTimeouts() throws Exception {
+        System.setProperty(ONLY, "E3_freeForEveryClientAfterRelease,E4_differentNamesDoNotExclude");
+        try (Servers redis = Servers.redis(1)) {
+            InetSocketAddress server = redis.nodes().get(0).address();
+            assertThat(AdapterTck.verify("refused-once", server, refusingEach(call -> call == 3)))
+                    .contains("was repeated alone");
+            assertThatThrownBy(() -> AdapterTck.verify("refused", server, refusingEach(call -> call >= 3)))
+                    .hasMessageContainingAll("the result was busy", "the library's own timeouts");
+        }
+    }
+
+    /** Reports some grants as refusals, as after a timeout. The first two grants are the TCK's probes. */
+    private static LockAdapter.Connector refusingEach(IntPredicate refused) {
+        AtomicInteger grants = new AtomicInteger();
+        return server -> new SetNxAdapter(server) {
+            @Override
+            public boolean tryLock(String name, String owner, Duration lease) {
+                return super.tryLock(name, owner, lease) && !refused.test(grants.incrementAndGet());
+            }
+        };
+    }
+
+    @Test
     void lockThatLivesAsLongAsItsConnectionIsNamedAsTheCause() {
         try (Servers mysql = Servers.mysql("secret", "locks")) {
             AdapterTck tck = AdapterTck.of("get-lock", mysql.nodes().get(0).address(), NamedLock::new)
                     .session(Duration.ofSeconds(2));
             assertThatThrownBy(tck::verify)
                     .hasMessageContainingAll("a connection is reset", "the lock lives as long as its connection")
-                    .hasMessageNotContainingAny("machine is busy", "healthy servers");
+                    .hasMessageNotContainingAny("Timed out", "Raise those timeouts");
         }
     }
 

@@ -215,7 +215,7 @@ public final class Node implements ServerNode, AutoCloseable {
 
     @Override
     public boolean answers() {
-        return container.responds();
+        return container().getContainerId() != null && container.responds();
     }
 
     @Override

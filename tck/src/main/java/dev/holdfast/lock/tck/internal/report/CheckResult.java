@@ -50,6 +50,11 @@ public record CheckResult(
         return history.violations();
     }
 
+    /** Returns whether an operation failed or was late, without any evidence against safety. */
+    public boolean isLivenessFailure() {
+        return violated.equals(Set.of(Property.PROGRESS));
+    }
+
     boolean isTimeout() {
         return finding.kind() == Finding.Kind.TIMEOUT;
     }

@@ -107,15 +107,19 @@ public final class Report {
     synchronized List<String> notes() {
         List<String> all = new ArrayList<>(notes);
         long timeouts = results.values().stream().filter(CheckResult::isTimeout).count();
-        if (timeouts > 0) {
-            all.add(
-                    "%d %s timed out, which shows no safety violation. If the machine is busy, %s. Otherwise the lock is slow or blocks."
-                            .formatted(
-                                    timeouts,
-                                    timeouts == 1 ? "check" : "checks",
-                                    isAdapter()
-                                            ? "repeat the run on an idle one"
-                                            : "lengthen Harness.lease() and Harness.operationTimeout(), or --lease of holdfast tck"));
+        if (isAdapter()) {
+            if (failures().stream()
+                    .anyMatch(f -> f.result().isLivenessFailure() && !f.trials().hadOutage())) {
+                all.add(
+                        "A call failed or was late, which shows no safety violation. The TCK cannot lengthen the library's own"
+                                + " timeouts, and its proxies and clients can delay a request by more than 100 ms. Raise those"
+                                + " timeouts to 500 ms for the test. If they are longer, the lock is slow or stays taken.");
+            }
+        } else if (timeouts > 0) {
+            all.add(timeouts + (timeouts == 1 ? " check" : " checks")
+                    + " timed out, which shows no safety violation. If the machine is busy, lengthen"
+                    + " Harness.lease() and Harness.operationTimeout(), or --lease of holdfast tck. Otherwise the lock"
+                    + " is slow or blocks.");
         }
         return all;
     }

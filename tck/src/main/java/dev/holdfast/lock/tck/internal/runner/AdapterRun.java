@@ -6,6 +6,7 @@ import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
+import dev.holdfast.lock.tck.internal.report.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -43,11 +44,12 @@ public final class AdapterRun {
             List<Check> longestFirst = run.selected().stream()
                     .sorted(Comparator.comparing(check -> !check.family().equals(Check.Family.Interleaving.name())))
                     .toList();
-            execute(
-                    run,
-                    harness,
-                    longestFirst.stream().filter(c -> !c.isExclusive()).toList(),
-                    PARALLELISM);
+            List<Check> concurrent =
+                    longestFirst.stream().filter(c -> !c.isExclusive()).toList();
+            execute(run, harness, concurrent, PARALLELISM);
+            if (concurrent.size() > 1) {
+                repeatAlone(run, harness);
+            }
             harness.beginServerFaults();
             execute(
                     run,
@@ -65,6 +67,30 @@ public final class AdapterRun {
                 throw new InterruptedException(e.getMessage());
             }
             throw new IllegalStateException("the adapter cannot be tested: " + e.getMessage(), e);
+        }
+    }
+
+    /**
+     * Repeats the checks in which a free lock was refused or late, because the load of the other checks can exceed a
+     * library's own timeouts. Those checks have no evidence of a violation. A second failure ends the repeats.
+     */
+    private static void repeatAlone(TckRun run, AdapterHarness harness) throws InterruptedException {
+        for (Failure failure : run.report().failures()) {
+            if (failure.result().isLivenessFailure() && run.stopReason().isEmpty()) {
+                Check check = failure.check();
+                execute(run, harness, List.of(check), 1);
+                if (run.report().failures().stream().map(Failure::check).anyMatch(check::equals)) {
+                    return;
+                }
+                run.report()
+                        .addNote(check.shortName() + " was repeated alone. Beside the other checks: "
+                                + failure.result()
+                                        .finding()
+                                        .observation()
+                                        .lines()
+                                        .findFirst()
+                                        .orElse(""));
+            }
         }
     }
 

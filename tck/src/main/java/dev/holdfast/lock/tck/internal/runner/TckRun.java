@@ -4,7 +4,6 @@ import static dev.holdfast.lock.tck.internal.runner.CheckExecution.isSkip;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockGuarantees;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.Route;
@@ -39,7 +38,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.function.Executable;
@@ -67,6 +65,7 @@ public final class TckRun {
     private boolean onlyReaders;
     private boolean routesBypassed;
     private volatile LeaseChoice leaseChoice = LeaseChoice.FIXED;
+    private final SetupProblems setupProblems = new SetupProblems(harness -> newContext(null, harness));
     private final AtomicInteger blockedChecks = new AtomicInteger();
     private final AtomicBoolean stopped = new AtomicBoolean();
     private @Nullable LibraryLog log;
@@ -330,7 +329,7 @@ public final class TckRun {
                     "a check cannot be skipped by an assumption; throw MissingHook instead: " + aborted.getMessage(),
                     aborted);
         }
-        Optional<String> setupProblem = setupProblem(ctx, failure);
+        Optional<String> setupProblem = setupProblems.explain(check, ctx, failure);
         throw reportFailure(
                 check,
                 ctx,
@@ -411,30 +410,5 @@ public final class TckRun {
         if (closeFailure != null) {
             throw new AssertionError("the harness could not be closed: " + closeFailure, closeFailure);
         }
-    }
-
-    /** Explains a failure that the provider's packaging or declarations have caused, and not a broken rule. */
-    private Optional<String> setupProblem(CheckContext failed, Throwable failure) throws Exception {
-        if (FailureAnalysis.cause(failure, LockRefusedException.class).isPresent()) {
-            return diagnose(failed, TokenCounterDiagnosis::probe);
-        }
-        Optional<String> problem = FailureAnalysis.classPathProblem(failure);
-        return problem.isEmpty() && failed.isAdapter() && failure instanceof AssertionError && !routesBypassed
-                ? diagnose(failed, ConnectionDiagnosis::probe)
-                : problem;
-    }
-
-    private interface Diagnosis {
-        Optional<String> probe(CheckContext ctx) throws Exception;
-    }
-
-    private Optional<String> diagnose(CheckContext failed, Diagnosis suspicion) throws Exception {
-        AtomicReference<Optional<String>> diagnosis = new AtomicReference<>(Optional.empty());
-        CheckContext ctx =
-                new CheckContext(failed.harness(), Objects.requireNonNull(settings), false, List.of(Modes.EXCLUSIVE));
-        // If the probe fails too, it gives no diagnosis, and the original failure is reported.
-        new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS))
-                .run(() -> diagnosis.set(suspicion.probe(ctx)));
-        return Objects.requireNonNull(diagnosis.get());
     }
 }
