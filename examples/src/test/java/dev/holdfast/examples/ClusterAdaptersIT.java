@@ -107,6 +107,22 @@ class ClusterAdaptersIT {
         assertThatThrownBy(() -> verify(3, 2000)).hasMessageContaining("Node-loss tolerance: FAILED");
     }
 
+    @Tag("full")
+    @Test
+    void lockThatNeedsTheLastNodeFailsNodeLossTolerance() {
+        System.setProperty(ONLY, "G1_underNodeLoss");
+        assertThatThrownBy(AdapterTck.of("last-node", redis.nodes(), OnLastNode.class)::verify)
+                .hasMessageContainingAll("Node-loss tolerance: FAILED", "redis-3 is down");
+    }
+
+    @Tag("full")
+    @Test
+    void clockJumpIsNotTestedWithoutAGrantOnABareQuorum() throws Exception {
+        Machine.assumeInjectable(Fault.CLOCK_JUMP);
+        System.setProperty(ONLY, "G1_underClockJump");
+        assertThat(verify(3, 2000)).contains("1 check passed").doesNotContain("  passed:");
+    }
+
     @Test
     void faultsOfOneNodeSayNothingIfTheOthersAreUnknown() throws Exception {
         System.setProperty(ONLY, "G1_underServerRestart");
@@ -138,6 +154,12 @@ class ClusterAdaptersIT {
     static final class Variant extends RedlockAdapter {
         Variant(List<InetSocketAddress> nodes, String quorum, String timeoutMillis) {
             super(nodes, Integer.parseInt(quorum), Integer.parseInt(timeoutMillis));
+        }
+    }
+
+    static final class OnLastNode extends SetNxAdapter {
+        OnLastNode(List<InetSocketAddress> nodes) {
+            super(nodes.get(2));
         }
     }
 }

@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -117,7 +118,11 @@ public final class Node implements ServerNode, AutoCloseable {
                 .exec();
         container().withCreateContainerCmdModifier(command -> {
             if (command.getHostConfig() != null) {
-                command.getHostConfig().withBinds(new Bind(created.name(), new Volume(data)));
+                List<Bind> binds =
+                        new ArrayList<>(List.of(command.getHostConfig().getBinds()));
+                binds.removeIf(bind -> bind.getVolume().getPath().equals(data));
+                binds.add(new Bind(created.name(), new Volume(data)));
+                command.getHostConfig().withBinds(binds);
             }
         });
         return this;

@@ -199,8 +199,9 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
         if (asksAdapter) {
             assumptions.add("holders stop working when isHeld returns false");
         } else if (kind.isKeptAlive()) {
-            assumptions.add("a holder that is paused or cut off stops working before its "
-                    + (kind == LockKind.SESSION ? "session" : "lease") + " ends, although the adapter has no isHeld");
+            assumptions.add("a holder that is paused or cut off" + (nodes.size() > 1 ? ", even from one node," : "")
+                    + " stops working before its " + (kind == LockKind.SESSION ? "session" : "lease")
+                    + " ends, although the adapter has no isHeld");
         } else {
             assumptions.add("holders stop working when their lease ends");
         }
@@ -277,6 +278,11 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     @Override
     public List<ServerNode> nodes() {
         return nodes;
+    }
+
+    @Override
+    public boolean hasIsHeld() {
+        return asksAdapter;
     }
 
     @Override

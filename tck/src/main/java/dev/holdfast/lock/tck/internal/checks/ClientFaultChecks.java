@@ -18,7 +18,9 @@ import dev.holdfast.lock.tck.internal.catalog.WithReaders;
 import dev.holdfast.lock.tck.internal.fault.FaultScenario;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Leases;
+import dev.holdfast.lock.tck.internal.fixture.LockDriver;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.Event;
 import dev.holdfast.lock.tck.internal.trial.Clients;
 import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
@@ -261,8 +263,13 @@ public interface ClientFaultChecks {
         proxies.mend();
         ctx.events().add(client.toString(), Event.Kind.NOTE, "has its connections reset once, and can reconnect");
         ctx.sleep(ctx.serverExpiry().plus(CheckContext.SLACK));
-        LeaseProbe.assertExcludes(
-                ctx, held, rival, "the lock did not outlast a momentary reset, and its holder was not told");
+        if (rival.tryAcquireOrFail(ctx.request(held.name())).isPresent()) {
+            assertTrue(
+                    !held.isHeld(), "%s did not outlast a momentary reset, and its holder was not told", held.name());
+            if (ctx.harness() instanceof LockDriver.AdapterFactory adapter && !adapter.hasIsHeld()) {
+                throw Violation.timeout("%s ended after a momentary reset, but a stall may be the cause", held.name());
+            }
+        }
     }
 
     /** Requests the default lease, so that a holder whose lock is taken away does not notice that before the probe. */

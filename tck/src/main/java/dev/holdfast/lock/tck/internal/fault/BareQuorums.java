@@ -6,12 +6,14 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.Parallel;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.report.Event;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 
 /**
@@ -25,12 +27,15 @@ final class BareQuorums {
     /** Lets a client move its connection to another node. */
     private static final Duration RECONNECT_WAIT = Duration.ofSeconds(3);
 
+    /** A library may wait for the unreachable nodes in every call. */
+    private static final String ADAPTER_TIMEOUT = "operation-timeout=15s";
+
     private final CheckContext ctx;
     private final List<TestClient> holders = new ArrayList<>();
 
     /** Opens the holders, or none if there are fewer than three nodes. */
-    BareQuorums(FaultScenario scenario) throws Exception {
-        ctx = scenario.context();
+    BareQuorums(CheckContext ctx) throws Exception {
+        this.ctx = ctx;
         List<? extends ServerNode> nodes = ctx.harness().nodes();
         int size = (nodes.size() - 1) / 2;
         if (size == 0) {
@@ -45,12 +50,19 @@ final class BareQuorums {
             open(followers.subList(0, size));
             open(followers.subList(size, 2 * size));
         } catch (MissingHook e) {
-            scenario.recordOmission("no lock was granted on a bare quorum: " + e.getMessage());
+            ctx.log("no holder has a bare quorum: " + e.getMessage());
         }
+        Parallel.forEach(
+                ctx.clock(),
+                holders,
+                holder -> tryAcquire(
+                                holder,
+                                ctx.requestWithDefaultLease(ctx.newLockName()).waitUpTo(RECONNECT_WAIT))
+                        .ifPresent(holder::release));
     }
 
     private void open(List<Integer> minority) throws Exception {
-        TestClient holder = ctx.newLongLivedClient();
+        TestClient holder = ctx.isAdapter() ? ctx.newClient(ADAPTER_TIMEOUT) : ctx.newLongLivedClient();
         for (int index : minority) {
             holder.route().cutNode(index);
             ctx.events()
@@ -60,17 +72,15 @@ final class BareQuorums {
                             "cannot reach " + ctx.harness().nodes().get(index).name());
         }
         holders.add(holder);
-        tryAcquire(holder, ctx.requestWithDefaultLease(ctx.newLockName()).waitUpTo(RECONNECT_WAIT))
-                .ifPresent(holder::release);
     }
 
     /** Requests one lock for each holder, and returns the grants. A refusal is safe. */
-    List<Lease> acquire(Duration lease) throws InterruptedException {
-        List<Lease> leases = new ArrayList<>();
-        for (TestClient holder : holders) {
-            tryAcquire(holder, ctx.request(ctx.newLockName()).fixedLease(lease).waitUpTo(ctx.handoffLimit()))
-                    .ifPresent(leases::add);
-        }
+    List<Lease> acquire(Duration lease) throws Exception {
+        List<Lease> leases = new CopyOnWriteArrayList<>();
+        Parallel.forEach(ctx.clock(), holders, holder -> {
+            LockRequest request = ctx.request(ctx.newLockName()).fixedLease(lease);
+            tryAcquire(holder, request.waitUpTo(ctx.handoffLimit())).ifPresent(leases::add);
+        });
         return leases;
     }
 

@@ -48,6 +48,8 @@ final class InjectionRun {
     /** The leases that client A holds throughout the fault. */
     private final List<Lease> held = new ArrayList<>();
 
+    /** The leases of {@link BareQuorums}. */
+    private final List<Lease> onBareQuorums = new ArrayList<>();
     /** The modes in which each lock is requested. */
     private final Map<String, Modes> modesOf = new HashMap<>();
 
@@ -89,8 +91,7 @@ final class InjectionRun {
             holder.assertReleases(lease);
         }
         Duration leaseTime = longestLease(holder);
-        BareQuorums quorums = new BareQuorums(scenario);
-        List<Lease> onBareQuorums = new ArrayList<>();
+        BareQuorums quorums = new BareQuorums(ctx);
         // If the lock refuses all grants during the fault, only an earlier lease can show that it keeps exclusion.
         List<Lease> earlier = new ArrayList<>();
         for (String name : newLocks(List.of(Modes.EXCLUSIVE), mayRefuse() ? 1 : 0)) {
@@ -127,6 +128,9 @@ final class InjectionRun {
         assertConclusive(
                 injection.hasStruck(), "not injected: the servers show nothing of the fault: %s", injection.name());
 
+        if (isCluster() && onBareQuorums.isEmpty()) {
+            scenario.recordOmission("no lock was granted on a bare quorum");
+        }
         probe(rival, Stream.concat(onBareQuorums.stream(), held.stream()).toList());
         heal();
         // A lost node returns by a restart. If that erases a necessary vote, the verdict on restarts says so.
@@ -234,7 +238,7 @@ final class InjectionRun {
     private void probeHeldLock(TestClient contender, Lease lease, long from) throws Exception {
         Response response = tryUntilResponse(contender, ctx.request(lease.name()), from);
         if (response.lease().isEmpty()) {
-            if (response.busy() && lease.isHeld()) {
+            if (response.busy() && lease.isHeld() && provesExclusion(lease)) {
                 scenario.recordPreserved(Property.EXCLUSION);
             }
             return;
@@ -242,6 +246,15 @@ final class InjectionRun {
         Lease second = response.lease().get();
         scenario.compareTokens(second, FaultScenario.tokenOrZero(lease));
         contender.release(second);
+    }
+
+    /** Unlike a restart, a clock jump never hits all nodes, so a lease with every vote outlasts it on any lock. */
+    private boolean provesExclusion(Lease lease) {
+        return fault != Fault.CLOCK_JUMP || !ctx.isAdapter() || !isCluster() || onBareQuorums.contains(lease);
+    }
+
+    private boolean isCluster() {
+        return ctx.harness().nodes().size() > 2;
     }
 
     private void probeFreeLock(TestClient contender, String name, long from) throws Exception {

@@ -23,7 +23,8 @@ public final class Injections {
             case BACKUP_RESTORE -> List.of(nodes);
             case EMPTY_RESTART -> List.of(nodes.subList(0, 1));
             case CLOCK_JUMP -> NodeSelection.oneByOne(nodes);
-            case NODE_LOSS, NODE_PARTITION -> NodeSelection.minorities(nodes);
+            case NODE_LOSS -> NodeSelection.minoritiesWithEachNode(nodes);
+            case NODE_PARTITION -> NodeSelection.minorities(nodes);
             default -> List.of();
         };
         List<Injection> injections = new ArrayList<>();

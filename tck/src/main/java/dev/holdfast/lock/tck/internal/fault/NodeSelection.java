@@ -80,6 +80,17 @@ public final class NodeSelection {
         return all;
     }
 
+    /** Adds each node that {@link #minorities} spares, because a lock may depend on one particular node. */
+    static List<List<ServerNode>> minoritiesWithEachNode(List<ServerNode> nodes) {
+        List<List<ServerNode>> all = minorities(nodes);
+        for (ServerNode node : nodes) {
+            if (!all.isEmpty() && all.stream().noneMatch(minority -> minority.contains(node))) {
+                all.add(List.of(node));
+            }
+        }
+        return all;
+    }
+
     static String names(List<ServerNode> nodes) {
         return nodes.stream().map(ServerNode::name).collect(Collectors.joining(" and "));
     }
