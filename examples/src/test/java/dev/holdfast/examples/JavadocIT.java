@@ -30,7 +30,8 @@ class JavadocIT {
             for (Path module : modules.toList()) {
                 Path main = module.resolve("src/main/java");
                 if (Files.isDirectory(main)
-                        && !List.of("bench", "cli", "examples", "test-support").contains(Markdown.name(module))) {
+                        && !List.of("bench", "cli", "examples", "test-docker", "test-support")
+                                .contains(Markdown.name(module))) {
                     try (Stream<Path> files = Files.walk(main)) {
                         files.filter(file -> file.toString().endsWith(".java") && !file.endsWith("module-info.java"))
                                 .forEach(sources::add);

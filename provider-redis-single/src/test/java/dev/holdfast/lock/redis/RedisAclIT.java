@@ -33,6 +33,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.testcontainers.DockerClientFactory;
+import org.testcontainers.utility.DockerImageName;
+import org.testcontainers.utility.ImageNameSubstitutor;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol.Command;
 
@@ -76,7 +78,9 @@ class RedisAclIT {
                 image.equals("redis:6.2")
                         && DockerClientFactory.lazyClient()
                                 .listImagesCmd()
-                                .withReferenceFilter(image)
+                                .withReferenceFilter(ImageNameSubstitutor.instance()
+                                        .apply(DockerImageName.parse(image))
+                                        .asCanonicalNameString())
                                 .exec()
                                 .isEmpty(),
                 "the optional image " + image + " is missing");
