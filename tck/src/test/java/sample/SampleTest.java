@@ -25,12 +25,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
 /** Verifies that a third-party provider needs only the public API, and that the TCK detects its defects. */
+@Tag("slow")
 class SampleTest {
     /** API types that appear in SPI signatures, and their builders. */
     private static final Pattern API = Pattern.compile(

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * <p>{@code redis-client} has no listing, because its packages are internal to the two Redis providers.
  */
+@Tag("slow")
 class ReleasedApiTest {
     private static final Path RELEASED = Path.of("released");
 

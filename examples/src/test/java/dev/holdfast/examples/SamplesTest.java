@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
 import javax.tools.SimpleJavaFileObject;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * of a test harness. Samples that start with a package declaration are skipped: the TCK's tests compare them with
  * their sources.
  */
+@Tag("slow")
 class SamplesTest {
     private static final String IMPORTS = """
             import dev.holdfast.lock.*;

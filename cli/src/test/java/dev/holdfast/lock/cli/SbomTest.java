@@ -7,10 +7,12 @@ import com.google.gson.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Every module includes its own licence, and every library in its SBOM has one and appears in DEPENDENCIES.md. */
+@Tag("lint")
 class SbomTest {
     private static final Path ROOT = Path.of("..");
 

@@ -4,8 +4,10 @@ import dev.holdfast.lock.tck.arch.ApiListing;
 import dev.holdfast.lock.tck.arch.HoldfastRules;
 import java.nio.file.Path;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class EtcdArchitectureTest {
     @Test
     void rules() {

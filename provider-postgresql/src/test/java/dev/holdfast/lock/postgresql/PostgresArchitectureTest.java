@@ -3,8 +3,10 @@ package dev.holdfast.lock.postgresql;
 import dev.holdfast.lock.tck.arch.ApiListing;
 import dev.holdfast.lock.tck.arch.HoldfastRules;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class PostgresArchitectureTest {
     @Test
     void rules() {

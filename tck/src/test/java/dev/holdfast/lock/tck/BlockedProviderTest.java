@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs checks on providers that block and ignore interrupts. */
 @Timeout(value = 90, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("slow")
 class BlockedProviderTest {
     private static final String CHECKS = "E3_freeForEveryClientAfterRelease|E4_differentNamesDoNotExclude";
     private static final String FRAME = "BlockedProviderTest.block(";

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the parts of the choice of a lease that need real time; {@code LeaseChoiceTest} has the others. */
+@Tag("slow")
 class BusyMachineTest {
     @TempDir
     Path reports = Path.of("");

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.platform.engine.TestExecutionResult;
@@ -19,6 +20,7 @@ import org.junit.platform.testkit.engine.EngineTestKit;
 import org.junit.platform.testkit.engine.Events;
 
 /** Verifies in which modes a fault check runs, by the injections that the report lists. */
+@Tag("slow")
 class ModesTest {
     private static final String CHECK = "G1_underReplyLost";
     private static final String INJECTION = "the responses to an acquire and to a release are lost";

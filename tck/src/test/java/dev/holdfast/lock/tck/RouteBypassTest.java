@@ -10,9 +10,11 @@ import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class RouteBypassTest {
     private static final String CHECKS =
             "E3_freeForEveryClientAfterRelease|G1_underClientPartition|X3_unclearAcquireHoldsNothing";

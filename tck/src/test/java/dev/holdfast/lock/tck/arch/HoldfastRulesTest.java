@@ -9,10 +9,12 @@ import com.tngtech.archunit.lang.ArchRule;
 import dev.holdfast.lock.tck.arch.broken.Broken;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import sample.locks.Guarded;
 
 /** Verifies that each architecture rule detects its violation. */
+@Tag("slow")
 class HoldfastRulesTest {
     private final JavaClasses broken = new ClassFileImporter().importPackages(Broken.class.getPackageName());
 

@@ -13,9 +13,11 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import java.util.Arrays;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Dependencies inside lock-api point one way: from the facade to the engine, and from there to the utilities. */
+@Tag("slow")
 class LockApiLayeringTest {
     private static final String INTERNAL = "dev.holdfast.lock.internal";
     private static final JavaClasses CLASSES = new ClassFileImporter()

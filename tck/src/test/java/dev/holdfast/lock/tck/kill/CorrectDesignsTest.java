@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Verifies that the TCK does not blame correct providers whose design differs from that of the built-in ones. */
+@Tag("slow")
 class CorrectDesignsTest {
     @TempDir
     Path reports = Path.of("");

@@ -25,10 +25,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests on virtual time how the TCK chooses a lease, and which checks it repeats. */
+@Tag("slow")
 class LeaseChoiceTest {
     private static final String RENEWAL = "N1_renewedLeaseIsKept";
     private static final Duration SLOW = Duration.ofMillis(150);

@@ -29,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Verifies that a correct provider fails no check, and that its servers stay up, whichever optional hook is absent. */
+@Tag("slow")
 class MissingHooksTest {
     /** The checks that inject server faults. */
     private static final String SERVER_FAULTS =

@@ -17,10 +17,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Verifies that the full profile finds a backend whose clients cannot connect while others work. */
+@Tag("slow")
 class ReopenUnderLoadTest {
     private static final class StarvesLogins extends BackendInterceptor {
         private static final Duration QUIET = Duration.ofSeconds(5);

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Verifies the verdicts on common mistakes with replicated stores, in the safety profile and at revision 1. */
+@Tag("slow")
 class ReplicatedStoreVerdictTest {
     private static final String PARTITION = "G1_underNodePartition";
     private static final String LONE_LEADER = "G5_leaderWithoutAQuorumGrantsNothing";

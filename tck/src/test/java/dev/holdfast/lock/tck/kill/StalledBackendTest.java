@@ -19,10 +19,12 @@ import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Verifies on virtual time that stalls of a correct backend never give a FAILED verdict. */
+@Tag("slow")
 class StalledBackendTest {
     /** Outlasts the checks' short lease of one second. */
     private static final Duration STALL = Duration.ofMillis(1200);

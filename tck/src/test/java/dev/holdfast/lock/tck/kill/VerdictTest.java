@@ -33,10 +33,12 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Verifies that the three headlines of a report follow from what the checks observed. */
+@Tag("slow")
 class VerdictTest {
     @TempDir
     Path reports = Path.of("");

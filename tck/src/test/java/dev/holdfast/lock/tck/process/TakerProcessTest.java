@@ -7,11 +7,13 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests commands and signals to a child process that uses its own memory backend. */
 @Timeout(60)
+@Tag("slow")
 class TakerProcessTest {
     private static final Duration LEASE = Duration.ofMillis(300);
 
