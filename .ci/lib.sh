@@ -101,11 +101,6 @@ require_build_tools() {
   maven_will_do || die 'There is still no Maven 3.8 or newer.'
 }
 
-# Maven options for a build without the linters, and for one without the tests too.
-unlinted=(-Dspotless.check.skip -Denforcer.skip -Derrorprone=-XDunchecked)
-# shellcheck disable=SC2034 # for the scripts that source this file
-unchecked=(-Dmaven.test.skip "${unlinted[@]}")
-
 # Reads Maven's output, and prints one line when the build of a module starts.
 show_progress() {
   local line start='^\[INFO\] Building (.+) [^ ]+ +(\[[0-9]+/[0-9]+\])'
@@ -124,7 +119,7 @@ deploy_as() (
   version=$2 repository=$3
   shift 3
   find . -name pom.xml -exec sed -i.orig "s|<version>$(project_version)</version>|<version>$version</version>|" {} + || exit
-  mvn -B deploy -Prelease -pl '!bench,!examples,!compatibility,!integrations/spring-boot-sample' "${unchecked[@]}" \
+  mvn -B deploy -Prelease -pl '!bench,!examples,!compatibility,!integrations/spring-boot-sample' -Dmaven.test.skip \
     -Dmaven.install.skip -DdeployAtEnd "-DaltDeploymentRepository=$repository" "$@"
 )
 
@@ -147,6 +142,8 @@ provide_gradle() {
 # --- Docker ------------------------------------------------------------------------------------------------
 
 engine_label=dev.holdfast.engine
+# shellcheck disable=SC2034 # for the scripts that source this file
+stand_in=holdfast-stand-in # the prefix under which StandInImages in test-docker finds a stand-in
 
 engine_answers() { has docker && limit 20 docker version >/dev/null 2>&1; }
 
@@ -160,7 +157,6 @@ engine_is_ours() { docker info -f '{{join .Labels "\n"}}' 2>/dev/null | grep -qx
 # of the caller's file descriptors, so nothing waits for it to end. Prints the reason and fails if it does not start.
 start_engine() {
   local log=/var/log/dockerd.log mounted_root=()
-  if [ -n "${DOCKER_HOST:-}" ]; then say "No Docker engine answers at $DOCKER_HOST."; return 1; fi
   if [ -d /run/systemd/system ]; then
     systemctl start docker && wait_for_engine && return
     say 'The docker service does not start.'

@@ -1,9 +1,12 @@
-# Derives the plan of a run from .ci/parts (the first file) and the test sources, which follow.
+# Derives the plan of a run from these files: .ci/parts, .ci/servers and the test sources.
 #   -v only="A B"  the parts and provider modules to run; empty: all
+#   -v tiers="A B" the tiers to run
 # Prints these lines:
 #   run MODULE CLASS QUALIFIED_NAME  a test class that is selected
 #   omit MODULE CLASS                a test class that is not
 #   full MODULE CLASS                a selected class that has tests with the tag full
+#   slow|lint MODULE CLASS           a selected class with that tag, if the run includes such tests
+#   server RECIPE IMAGE MODULE...    an image that the run uses, and the modules that require it
 
 BEGIN {
   split(only, names, " ")
@@ -21,6 +24,11 @@ FILENAME == ARGV[1] {
   next
 }
 
+FILENAME == ARGV[2] {
+  if (!/^#/) servers[++images] = $0
+  next
+}
+
 FNR == 1 {
   module = FILENAME; sub(/\/src\/test\/.*/, "", module); sub(/.*\//, "", module)
   qualified = FILENAME; sub(/.*\/src\/test\/java\//, "", qualified); sub(/[.]java$/, "", qualified); gsub(/\//, ".", qualified)
@@ -28,10 +36,21 @@ FNR == 1 {
   runs = tagged = 0
   if (class !~ /(Test|IT)$/) next
   runs = (part_of(module "/" class) in selected) || (module in selected) || only == ""
+  if (runs && class ~ /IT$/) running[module] = 1
   if (runs) print "run", module, class, qualified
   else print "omit", module, class
 }
 
 /^ *@Tag\("full"\)/ { tagged = 1 }
+/^@Tag\("(slow|lint)"\)/ && runs && tiers ~ /smoke regression|full/ { print (/slow/ ? "slow" : "lint"), module, class }
 /^(public )?abstract class / { runs = 0 }
 /^}/ && runs && tagged { print "full", module, class }
+
+END {
+  for (i = 1; i <= images; i++) {
+    $0 = servers[i]
+    users = ""
+    for (module in running) if (module ~ $3 || (tiers != "smoke" && module ~ $4) || (tiers == "full" && module ~ $5)) users = users " " module
+    if (users != "") print "server", $1, $2 ($6 == "optional" ? "" : users)
+  }
+}

@@ -4,15 +4,18 @@
 #   -v maven=STATUS     Maven's exit status
 #   -v maven_log=FILE   Maven's output
 #   -v strict=1         the machine must be able to run every test, and the skip limits apply
+#   -v untested=" A B " the modules whose container tests were left out
 #   -v variables=TEXT   the environment variables that a container test needs
 #   -v ports_option=TEXT  the option that it needs
 # Prints each problem, then "N passed, N failed, N skipped"; exits with 1 if there was a problem.
 
 FILENAME == ARGV[1] {
   if ($1 == "run") running[$2] = 1
-  if ($1 == "run" && tiers == "unit" && $3 ~ /Test$/) minimum[$2, "*"] = 1
+  if ($1 == "run" && (tiers == "unit" || index(untested, " " $2 " ")) && $3 ~ /Test$/) minimum[$2, "*"] = 1
   if ($1 == "omit") omitted[$2, "*"] = omitted[$2, $3] = 1
   if ($1 == "full" && tiers == "full") minimum[$2, $3] = 0
+  if ($1 == "slow" || $1 == "lint") minimum[$2, $3] = 1
+  if ($1 == "lint") linted[$2, $3] = 1
   next
 }
 
@@ -22,7 +25,7 @@ FILENAME == ARGV[2] {
   if (NF < 4 || NF > 5 || ($3 $4 $5) !~ /^[0-9]+$/) wrong(FILENAME ": line " FNR " is not \"module class smoke regression [skip limit]\"")
   if ($2 ~ /TckIT$/ && $3 > 0 && $4 > 0) has_tck[$1] = 1
   due = (tiers ~ /smoke|full/ ? $3 : 0) + (tiers ~ /regression|full/ ? $4 : 0)
-  if (!due || !($1 in running) || (($1, $2) in omitted)) next
+  if (!due || !($1 in running) || (($1, $2) in omitted) || index(untested, " " $1 " ")) next
   minimum[$1, $2] = due
   if (NF == 5 && strict) skip_limit[$1, $2] = $5
   next
@@ -70,7 +73,7 @@ in_failure && /<\/(failure|error|testcase)>/ {
 
 function command_for_class(    options) {
   options = " -pl " directory " -am" (tiers == "full" ? " -Dholdfast.profile=full" : "") " -Dsurefire.failIfNoSpecifiedTests=false"
-  if (FILENAME ~ /surefire-reports/) return "mvn test" options " -Dtest=" class
+  if (FILENAME ~ /surefire-reports/) return "mvn test" options (((module, class) in linted) ? " -Plint" : "") " -Dtest=" class
   # Without the releases and applications that ./verify builds, these tests are skipped.
   if (tiers == "full" && module == "compatibility") return "./verify --full compatibility"
   return variables "mvn verify" options " -Dfailsafe.failIfNoSpecifiedTests=false -Dtest=none -Dit.test=" class

@@ -179,6 +179,11 @@
       <artifactId>testcontainers</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-test-docker</artifactId>
+      <scope>runtime</scope>
+    </dependency>
   </dependencies>
 
   <build>

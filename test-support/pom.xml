@@ -59,5 +59,10 @@
       <artifactId>tomcat-jdbc</artifactId>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-test-docker</artifactId>
+      <scope>runtime</scope>
+    </dependency>
   </dependencies>
 </project>

@@ -94,7 +94,11 @@ jobs:
           cache: maven
       - run: sudo rm /usr/bin/cc
       - run: ./holdfast demo
-      - run: ./verify ${{ matrix.options }}
+      - name: Verify, and fail if a provider was not tested
+        shell: bash # sets pipefail
+        run: |
+          ./verify ${{ matrix.options }} | tee verify-output.log
+          ! grep '^NOT TESTED' verify-output.log
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

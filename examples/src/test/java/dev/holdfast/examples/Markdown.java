@@ -24,11 +24,21 @@ final class Markdown {
 
     /** Returns the pages in the root, in modules and under {@code docs}. */
     static List<Path> pages() {
-        try (Stream<Path> files = Files.walk(ROOT, 3)) {
-            return files.filter(file -> file.toString().endsWith(".md"))
-                    .filter(file -> !file.getParent().endsWith("target"))
-                    .sorted()
-                    .toList();
+        return pagesIn(ROOT, 3).stream().sorted().toList();
+    }
+
+    /** Stays out of the directories in which the parallel build of another module deletes files. */
+    private static List<Path> pagesIn(Path directory, int depth) {
+        List<Path> pages = new ArrayList<>();
+        try (Stream<Path> files = Files.list(directory)) {
+            for (Path file : files.toList()) {
+                if (file.toString().endsWith(".md")) {
+                    pages.add(file);
+                } else if (depth > 1 && Files.isDirectory(file) && !file.endsWith("target")) {
+                    pages.addAll(pagesIn(file, depth - 1));
+                }
+            }
+            return pages;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -4,42 +4,217 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs {@code ./verify} as an ordinary user whose Docker does not answer. */
+/** Runs a copy of {@code ./verify} on a project of two providers, with stubs for Docker, Maven and the system. */
+@Tag("slow")
 @Timeout(120)
 @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs Linux or macOS for the script")
 class VerifyScriptTest {
+    private static final String ETCD = "quay.io/coreos/etcd:v3.5.16";
+    private static final String MONGO = "mongo:8.0";
+
     @TempDir
-    private Path tools;
+    private Path project;
 
-    @Test
-    void withoutDockerTheUnitTestsAreSuggested() throws Exception {
-        replace("id", "echo 1000");
-        replace("docker", "exit 1");
-        // The script must not start a build inside this one.
-        replace("mvn", "exit 1");
-        ProcessBuilder builder =
-                new ProcessBuilder(Markdown.ROOT.resolve("verify").toString());
-        builder.environment().remove("DOCKER_HOST");
-        builder.environment().put("PATH", tools + File.pathSeparator + System.getenv("PATH"));
-        Process verify = builder.redirectErrorStream(true).start();
-
-        assertThat(new String(verify.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
-                .contains("Missing: a running Docker engine", "./verify --unit");
-        assertThat(verify.waitFor()).isEqualTo(1);
+    @BeforeEach
+    void createProject() throws IOException {
+        for (String file : List.of(
+                "verify",
+                ".ci/lib.sh",
+                ".ci/parts",
+                ".ci/servers",
+                ".ci/plan.awk",
+                ".ci/report.awk",
+                ".ci/verdicts.awk")) {
+            write(file, Markdown.text(Markdown.ROOT.resolve(file)).strip());
+        }
+        write(".ci/expected-tests", "provider-etcd EtcdTckIT 1 1", "provider-mongodb MongoTckIT 1 1");
+        write("provider-etcd/pom.xml");
+        write("provider-mongodb/pom.xml");
+        source("provider-etcd", "EtcdTckIT", "passes");
+        source("provider-mongodb", "MongoTckIT", "passes");
+        source("tck", "MemoryTest", "passes");
+        source("integrations/shedlock", "Helper", "");
+        write("registry", ETCD, MONGO);
+        for (String tool : List.of("docker", "mvn")) {
+            script("bin/" + tool, Files.readString(Path.of("src/test/resources/verify", tool + ".sh")));
+        }
+        for (String tool : List.of("java", "apt-get", "mkfs.ext4", "pgrep", "iptables")) {
+            script("bin/" + tool, "");
+        }
+        script("bin/cc", "cat");
+        script("bin/javac", "echo javac 17");
+        script("bin/id", "echo 1000");
     }
 
-    private void replace(String command, String script) throws IOException {
-        Path file = Files.writeString(tools.resolve(command), "#!/bin/sh\n" + script + "\n");
-        assertThat(file.toFile().setExecutable(true)).isTrue();
-        assertThat(file).isExecutable();
+    @Test
+    void pullsOnlyTheImagesOfTheRun() throws Exception {
+        assertThat(verify(0)).endsWith("6 passed, 0 failed, 0 skipped").noneMatch(line -> line.contains("NOT TESTED"));
+        assertThat(calls("docker pull -q ")).containsExactlyInAnyOrder(ETCD, MONGO);
+    }
+
+    @Test
+    void withoutDockerTheUnitTestsRun() throws Exception {
+        write("engine-down");
+        assertNotTested(verify(0), "etcd mongodb. No Docker engine answers", "2 passed, 0 failed, 0 skipped");
+
+        source("tck", "MemoryTest", "fails");
+        assertNotTested(verify(1), "etcd mongodb.", "1 passed, 1 failed, 0 skipped");
+    }
+
+    @Test
+    void withoutAnImageTheOtherProvidersAreTested() throws Exception {
+        write("registry", ETCD);
+        assertNotTested(verify(0), "mongodb. Docker cannot pull mongo:8.0", "4 passed, 0 failed, 0 skipped");
+
+        source("provider-etcd", "EtcdTckIT", "fails");
+        assertNotTested(verify(1), "mongodb.", "3 passed, 1 failed, 0 skipped");
+
+        source("provider-etcd", "EtcdTckIT", "writes no report");
+        assertThat(verify(1)).contains("FAILED: provider-etcd: EtcdTckIT has no test report");
+    }
+
+    @Test
+    void aStandInThatCannotBeBuiltAffectsOnlyItsProvider() throws Exception {
+        becomeRootOnDebianWithoutMongo();
+        assertThat(verify(0, "etcd")).noneMatch(line -> line.contains("NOT TESTED"));
+        assertNotTested(verify(0), "mongodb.", "4 passed, 0 failed, 0 skipped");
+        assertThat(calls("build ")).containsExactly("etcd", "etcd mongo");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"--strict", "mongodb", "--regression", "--gate", "--full", "--full etcd-tck mongodb"})
+    void anExplicitRunFailsBeforeTheBuildWithoutItsImage(String arguments) throws Exception {
+        becomeRootOnDebianWithoutMongo();
+        assertThat(verify(1, arguments.split(" ")))
+                .singleElement()
+                .asString()
+                .startsWith("NOT TESTED on servers: mongodb.");
+        assertThat(calls("mvn ")).isEmpty();
+    }
+
+    @Test
+    void leavesThePullsToTestcontainersIfItHasAMirror() throws Exception {
+        write(".testcontainers.properties", "hub.image.name.prefix=mirror.example/");
+        assertThat(verify(0)).endsWith("6 passed, 0 failed, 0 skipped");
+        assertThat(calls("docker pull")).isEmpty();
+    }
+
+    @Test
+    void onlyTheGateRequiresTheLintersAndSlowTests() throws Exception {
+        source("tck", "MutantsTest", "@Tag(\"slow\") writes no report");
+        verify(0);
+        assertThat(verify(1, "--gate")).contains("FAILED: tck: MutantsTest has no test report");
+        assertThat(calls("mvn ")).map(call -> call.contains("-Plint -Pslow")).containsExactly(false, true);
+    }
+
+    @Test
+    void removesOfficialTagsAndSupersededStandIns() throws Exception {
+        write("label=dev.holdfast.stand-in", "redis:8", "holdfast-stand-in/redis:8.0", "shop/redis:1", "<none>:<none>");
+        write("images", "holdfast-stand-in/" + MONGO);
+        verify(0);
+        assertThat(calls("docker rmi -f ")).containsExactly("redis:8", "holdfast-stand-in/" + MONGO);
+    }
+
+    @Test
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "needs Linux for /proc")
+    void removesOnlyTheContainersOfItsOwnEndedRuns() throws Exception {
+        write("label=org.testcontainers=true", "foreign");
+        write("label=dev.holdfast.pid", "used " + ProcessHandle.current().pid(), "orphan " + Integer.MAX_VALUE);
+        verify(0);
+        assertThat(calls("docker rm -fv ")).containsExactly("orphan");
+    }
+
+    @Test
+    void theVerdictsCountTheUntestedClaims() throws Exception {
+        write("EtcdTckIT.json", """
+                {
+                  "provider": "etcd",
+                  "configuration": "cluster",
+                  "verdict": {
+                    "mutual-exclusion": "passed",
+                    "node-loss-tolerance": "not-tested",
+                    "token-monotonicity": "failed"
+                  },
+                  "matrix": [
+                    {"claimed": true, "evidence": "argued"},
+                    {"claimed": true, "evidence": "observed"},
+                    {"claimed": true, "evidence": "tested"},
+                    {"claimed": false, "evidence": "not-tried"}
+                  ]
+                }""");
+        assertThat(verify(0))
+                .map(line -> line.replaceAll(" {2,}", "|"))
+                .contains("etcd (cluster)|passed|not tested|FAILED|2|./verify --full etcd");
+    }
+
+    private static void assertNotTested(List<String> output, String modules, String counts) {
+        assertThat(output.get(0)).startsWith("NOT TESTED on servers: " + modules);
+        assertThat(output).endsWith(counts, output.get(0));
+    }
+
+    private void becomeRootOnDebianWithoutMongo() throws IOException {
+        write("registry");
+        script("bin/id", "echo 0");
+        script("bin/uname", "echo Linux");
+        script("bin/grep", "case $* in */etc/os-release) exit ;; esac; PATH=${PATH#*:}; exec grep \"$@\"");
+        script(".ci/images/build", "echo build $* >>calls; echo holdfast-stand-in/" + ETCD + " >>images; [ $# = 1 ]");
+    }
+
+    /** Runs the script, checks its exit status, and returns its standard output. */
+    private List<String> verify(int status, String... arguments) throws Exception {
+        Path out = project.resolve("out");
+        Path err = project.resolve("err");
+        ProcessBuilder builder =
+                new ProcessBuilder("bash", project.resolve("verify").toString());
+        builder.command().addAll(List.of(arguments));
+        builder.environment().clear();
+        builder.environment().put("HOME", project.toString());
+        builder.environment().put("JAVA_HOME", project.toString());
+        builder.environment().put("PATH", project.resolve("bin") + File.pathSeparator + System.getenv("PATH"));
+        int actual = builder.redirectOutput(out.toFile())
+                .redirectError(err.toFile())
+                .start()
+                .waitFor();
+        assertThat(actual)
+                .as("%s%s", Files.readString(out), Files.readString(err))
+                .isEqualTo(status);
+        return Files.readAllLines(out);
+    }
+
+    /** Returns the remaining arguments of the stubs' calls that start with the prefix. */
+    private List<String> calls(String prefix) throws IOException {
+        return Files.readAllLines(project.resolve("calls")).stream()
+                .filter(call -> call.startsWith(prefix))
+                .map(call -> call.substring(prefix.length()))
+                .toList();
+    }
+
+    private void source(String module, String name, String text) throws IOException {
+        write(module + "/src/test/java/" + name + ".java", text);
+    }
+
+    private void script(String name, String text) throws IOException {
+        write(name, "#!/bin/sh", text);
+        assertThat(project.resolve(name).toFile().setExecutable(true)).isTrue();
+    }
+
+    private void write(String name, String... lines) throws IOException {
+        Path file = project.resolve(name);
+        Files.createDirectories(file.getParent());
+        Files.write(file, List.of(lines));
     }
 }

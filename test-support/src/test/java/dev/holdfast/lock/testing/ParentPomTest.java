@@ -14,7 +14,8 @@ class ParentPomTest {
         String first = XPathFactory.newInstance()
                 .newXPath()
                 .evaluate(
-                        "/project/build/plugins/plugin[.//phase='validate' or .//goal='enforce'][1]/artifactId",
+                        "/project/build/plugins/plugin[artifactId='spotless-maven-plugin' or .//phase='validate'"
+                                + " or .//goal='enforce'][1]/artifactId",
                         DocumentBuilderFactory.newInstance()
                                 .newDocumentBuilder()
                                 .parse(Path.of("../pom.xml").toFile()));

@@ -1,0 +1,18 @@
+# Prints a table with one row for each JSON report of the TCK. A report has one line per field and per matrix cell.
+#   -v tier=TIER  the tier that wrote the reports
+
+BEGIN {
+  FS = "\""
+  row = "%-32s %-10s  %-10s  %-11s  %15s  %s\n"
+}
+NR == 1 { printf row, "Provider", "Exclusion", "Node loss", "Token order", "Untested claims", (tier == "full" ? "Reasons" : "To test them") }
+FNR == 1 { untested = 0; split("", value) }
+!($2 in value) { value[$2] = $4 == "not-tested" ? "not tested" : $4 == "failed" ? "FAILED" : $4 }
+/"evidence": "(argued|observed)"/ { untested++ }
+/^}/ {
+  remedy = FILENAME
+  if (tier != "full" && sub(/^provider-/, "./verify --full ", remedy)) sub(/\/target\/.*/, "", remedy)
+  else sub(/json$/, "html", remedy)
+  printf row, value["provider"] " (" value["configuration"] ")", value["mutual-exclusion"], value["node-loss-tolerance"],
+    value["token-monotonicity"], untested, (untested ? remedy : "")
+}
