@@ -1,6 +1,7 @@
 package dev.holdfast.lock.testing.docker;
 
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayOutputStream;
@@ -10,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.opentest4j.TestAbortedException;
 
 class SkipWithoutDockerTest {
     private ExtensionContext testClass;
@@ -24,18 +26,12 @@ class SkipWithoutDockerTest {
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         System.setErr(new PrintStream(printed, true, StandardCharsets.UTF_8));
         try {
-            assertFalse(skips(true));
-            assertTrue(skips(false));
+            assertDoesNotThrow(() -> new SkipWithoutDocker(() -> true).beforeAll(testClass));
+            assertThrows(TestAbortedException.class, () -> new SkipWithoutDocker(() -> false).beforeAll(testClass));
         } finally {
             System.setErr(original);
         }
         assertTrue(
                 printed.toString(StandardCharsets.UTF_8).startsWith("NOT TESTED: SkipWithoutDockerTest needs Docker"));
-    }
-
-    private boolean skips(boolean dockerAnswers) {
-        return new SkipWithoutDocker(() -> dockerAnswers)
-                .evaluateExecutionCondition(testClass)
-                .isDisabled();
     }
 }
