@@ -95,11 +95,12 @@ public interface WallClockChecks {
         Duration lease = ctx.isAdapter()
                 ? CheckContext.LONG_WAIT
                 : ctx.requestWithTripleLease(x).lease();
-        String response = holder.acquire(x, LocalWaiters.WAIT, lease);
+        String response = Processes.assertAvailable(holder.acquire(x, LocalWaiters.WAIT, lease));
         assertTrue(response.startsWith("granted"), "a process requested %s, which was free: %s", x, response);
         holder.watch(x);
         response = rival.acquire(x, ctx.lease().multipliedBy(5).dividedBy(4), lease);
         Processes.assertHolds(holder, x, description + " got \"" + response + "\"");
+        Processes.assertAvailable(response);
         assertTrue(response.equals("busy"), "%s is held, but %s got \"%s\"", x, description, response);
         holder.release(x);
     }
