@@ -1,8 +1,6 @@
 package dev.holdfast.examples;
 
-import dev.holdfast.lock.tck.AdapterTck;
 import dev.holdfast.lock.tck.LockAdapter;
-import dev.holdfast.lock.tck.nodes.Servers;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
@@ -10,7 +8,7 @@ import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.RedisClient;
 
-/** Tests {@link Redlock} on three Redis nodes in Docker: {@code examples/run RedlockAdapter}. */
+/** Connects {@link Redlock} to the TCK. The README shows the test. */
 public class RedlockAdapter implements LockAdapter {
     private final List<RedisClient> clients;
     private final Redlock lock;
@@ -44,13 +42,5 @@ public class RedlockAdapter implements LockAdapter {
     @Override
     public void close() {
         clients.forEach(RedisClient::close);
-    }
-
-    /** Prints the verdict. */
-    public static void main(String[] args) throws InterruptedException {
-        try (Servers redis = Servers.redis(3)) {
-            System.out.println(AdapterTck.of("redlock", redis.nodes(), RedlockAdapter.class)
-                    .verify());
-        }
     }
 }
