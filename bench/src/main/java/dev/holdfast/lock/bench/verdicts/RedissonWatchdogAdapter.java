@@ -27,7 +27,8 @@ final class RedissonWatchdogAdapter implements LockAdapter {
 
     @Override
     public boolean tryLock(String name, String owner, Duration lease) {
-        Long token = redisson.getFencedLock(name).tryLockAndGetToken();
+        // Without a wait time, this method waits for a busy lock.
+        Long token = redisson.getFencedLock(name).tryLockAndGetToken(0, TimeUnit.MILLISECONDS);
         if (token != null) {
             tokens.put(owner, token);
         }
