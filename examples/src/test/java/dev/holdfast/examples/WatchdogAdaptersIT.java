@@ -206,7 +206,7 @@ class WatchdogAdaptersIT {
 
         @Override
         public boolean tryLock(String name, String owner, Duration lease) {
-            return redisson.getFencedLock(name).tryLockAndGetToken() != null;
+            return redisson.getFencedLock(name).tryLockAndGetToken(0, TimeUnit.SECONDS) != null;
         }
 
         @Override

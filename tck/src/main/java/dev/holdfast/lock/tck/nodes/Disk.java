@@ -102,7 +102,8 @@ final class Disk implements AutoCloseable {
     /** Cuts the power; no further write reaches the disk. */
     void losePower() throws IOException {
         losses++;
-        write("unsynced", false);
+        // Each loss has a new file, because ext4 flushes a file that was truncated and rewritten when it is closed.
+        write("unsynced-" + losses, false);
         Host.run(
                 "perl",
                 "-e",
@@ -138,7 +139,9 @@ final class Disk implements AutoCloseable {
 
     /** Returns whether the synced marker survived the last power loss and the unsynced marker did not. */
     boolean hasLostUnsynced() throws IOException {
-        return losses > 0 && !read("synced").isEmpty() && !read("unsynced").equals(markerText());
+        return losses > 0
+                && !read("synced").isEmpty()
+                && !read("unsynced-" + losses).equals(markerText());
     }
 
     /** Backs up the server's data. */
