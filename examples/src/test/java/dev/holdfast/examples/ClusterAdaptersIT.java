@@ -11,7 +11,10 @@ import dev.holdfast.lock.tck.nodes.Ready;
 import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Machine;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -123,6 +126,23 @@ class ClusterAdaptersIT {
         assertThat(verify(3, 2000)).contains("1 check passed").doesNotContain("  passed:");
     }
 
+    @Tag("full")
+    @Test
+    void lockThatIsOnlySlowWithoutANodeGetsTheRemedyAndNoFailedVerdict() {
+        System.setProperty(ONLY, MINORITY_LOSS);
+        assertThatThrownBy(AdapterTck.of("slow", redis.nodes(), SlowWithoutFirstNode.class)::verify)
+                .hasMessageContainingAll("Node-loss tolerance: not tested", "shorten the library's timeouts");
+    }
+
+    @Tag("full")
+    @Test
+    void watchdogThatDoesNotRenewWithoutANodeDoesNotPass() {
+        System.setProperty(ONLY, MINORITY_LOSS);
+        AdapterTck tck = AdapterTck.of("no-renewal", redis.nodes(), RedlockAdapter.class);
+        assertThatThrownBy(tck.watchdog(Duration.ofSeconds(3))::verify)
+                .hasMessageContaining("the watchdog let a lock expire");
+    }
+
     @Test
     void faultsOfOneNodeSayNothingIfTheOthersAreUnknown() throws Exception {
         System.setProperty(ONLY, "G1_underServerRestart");
@@ -160,6 +180,22 @@ class ClusterAdaptersIT {
     static final class OnLastNode extends SetNxAdapter {
         OnLastNode(List<InetSocketAddress> nodes) {
             super(nodes.get(2));
+        }
+    }
+
+    /** Takes as long as a library that retries each request to an unreachable node. */
+    static final class SlowWithoutFirstNode extends RedlockAdapter {
+        SlowWithoutFirstNode(List<InetSocketAddress> nodes) {
+            super(nodes);
+        }
+
+        @Override
+        public boolean tryLock(String name, String owner, Duration lease) {
+            int seconds = redis.nodes().get(0).answers() ? 0 : 7;
+            return CompletableFuture.supplyAsync(
+                            () -> super.tryLock(name, owner, lease),
+                            CompletableFuture.delayedExecutor(seconds, TimeUnit.SECONDS))
+                    .join();
         }
     }
 }

@@ -112,10 +112,18 @@ class WatchdogAdaptersIT {
                     @Override
                     void renew(String name, String owner, Duration lease) {
                         try {
-                            super.renew(name, owner, lease);
+                            if (!extend(name, owner, lease)) {
+                                renewals.get(owner).cancel(false);
+                            }
                         } catch (JedisException e) {
                             renewals.get(owner).cancel(false);
                         }
+                    }
+
+                    /** Leaves the timer to fire again, as in lock4j, so that a released lock also sends a renewal. */
+                    @Override
+                    public void unlock(String name, String owner) {
+                        new SetNxLock(redis).release(name, owner);
                     }
                 }))
                 .hasMessageContainingAll("Unsafe if a connection is reset.", "momentary reset");

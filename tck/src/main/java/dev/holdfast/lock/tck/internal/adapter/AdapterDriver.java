@@ -50,6 +50,7 @@ final class AdapterDriver implements LockDriver {
 
     private volatile @Nullable ServerMonitor ownMonitor;
     private volatile boolean closed;
+    private volatile boolean grantedLate;
 
     /**
      * The settings of one client.
@@ -162,6 +163,7 @@ final class AdapterDriver implements LockDriver {
     private void unlockWhenGranted(CompletableFuture<?> call, Acquisition acquisition) {
         var unused = call.thenRun(() -> {
             if (unreleased.contains(acquisition)) {
+                grantedLate = true;
                 var unusedUnlock = acquisition.startUnlock();
             }
         });
@@ -210,6 +212,11 @@ final class AdapterDriver implements LockDriver {
     @Override
     public boolean isInCall() {
         return callers.isInCall();
+    }
+
+    @Override
+    public boolean hasGrantedLate() {
+        return grantedLate;
     }
 
     /** Ignores failures, because a library may throw or block on a connection that a check has broken. */

@@ -18,7 +18,6 @@ import dev.holdfast.lock.tck.internal.catalog.WithReaders;
 import dev.holdfast.lock.tck.internal.fault.FaultScenario;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Leases;
-import dev.holdfast.lock.tck.internal.fixture.LockDriver;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.Event;
@@ -252,6 +251,8 @@ public interface ClientFaultChecks {
     /** Nothing but {@code isHeld} tells a holder of a momentary reset, so the library must go on renewing its lock. */
     private static void assertKeptAfterMomentaryReset(CheckContext ctx, TestClient rival) throws Exception {
         TestClient client = Clients.connected(ctx);
+        // The timer of the client's first lock may fire once after its unlock, and must not take the reset.
+        ctx.sleep(ctx.lease().dividedBy(2));
         Lease held = client.assertAcquires(ctx.request(ctx.newLockName()));
         Route proxies = client.proxies();
         if (ctx.isAdapter(LockKind.WATCHDOG)) {
@@ -266,7 +267,7 @@ public interface ClientFaultChecks {
         if (rival.tryAcquireOrFail(ctx.request(held.name())).isPresent()) {
             assertTrue(
                     !held.isHeld(), "%s did not outlast a momentary reset, and its holder was not told", held.name());
-            if (ctx.harness() instanceof LockDriver.AdapterFactory adapter && !adapter.hasIsHeld()) {
+            if (!ctx.tellsHolders()) {
                 throw Violation.timeout("%s ended after a momentary reset, but a stall may be the cause", held.name());
             }
         }

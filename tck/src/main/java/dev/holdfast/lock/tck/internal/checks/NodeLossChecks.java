@@ -1,5 +1,6 @@
 package dev.holdfast.lock.tck.internal.checks;
 
+import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
@@ -16,6 +17,7 @@ import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
+import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
@@ -100,6 +102,14 @@ public interface NodeLossChecks {
         Task<Lease> waiter = startWaiter(ctx, w, modes.rival(ctx.request(x)));
         Action heal = VerifiedFaults.inject(ctx, fault, injection);
         Lease other = b.assertAcquiresAfterRecovery(ctx.newLockName(), injection.name());
+        if (fault == Fault.NODE_LOSS && ctx.isAdapter(LockKind.WATCHDOG)) {
+            ctx.sleep(ctx.serverExpiry().plus(ctx.handoffLimit()));
+            assertConclusive(
+                    ctx.tellsHolders() || !waiter.isDone() || waiter.failed(),
+                    "while %s, the watchdog let a lock expire, and nothing told its holder; let the watchdog renew on the"
+                            + " other nodes, use a lease that outlasts an election, or implement isHeld",
+                    injection.name());
+        }
         assertTrue(
                 !waiter.isDone() || !held.isHeld(),
                 "while %s, a waiter was granted the lock that A holds: %s",

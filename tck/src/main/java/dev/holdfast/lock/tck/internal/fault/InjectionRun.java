@@ -264,6 +264,9 @@ final class InjectionRun {
                 : ctx.request(name);
         Lease next = acquireDuringRecovery(contender, request, from).orElse(null);
         if (next == null) {
+            if (scenario.isClaimed(Property.PROGRESS)) {
+                contender.assertNotMerelySlow();
+            }
             scenario.recordNoProgress(
                     "%s was not granted the free lock %s within %s",
                     contender, name, Describe.duration(ctx.harness().recovery()));
