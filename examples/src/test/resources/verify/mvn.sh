@@ -1,6 +1,7 @@
 # Simulates Maven: writes a report for each test class that is not excluded. A class fails if its source says "fails".
 case $* in *-v) exit ;; esac
 echo "mvn $*" >>calls
+echo "ryuk disabled: ${TESTCONTAINERS_RYUK_DISABLED:-false}" >>calls
 # The reports must be newer than the plan, also where timestamps are coarse.
 later=$(($(date +%Y) + 2))01010000
 for source in */src/test/java/*.java; do

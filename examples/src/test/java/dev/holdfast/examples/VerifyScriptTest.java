@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class VerifyScriptTest {
     private static final String ETCD = "quay.io/coreos/etcd:v3.5.16";
     private static final String MONGO = "mongo:8.0";
+    private static final String RYUK = "testcontainers/ryuk:0.14.0";
 
     @TempDir
     private Path project;
@@ -63,7 +66,24 @@ class VerifyScriptTest {
     @Test
     void pullsOnlyTheImagesOfTheRun() throws Exception {
         assertThat(verify(0)).endsWith("6 passed, 0 failed, 0 skipped").noneMatch(line -> line.contains("NOT TESTED"));
-        assertThat(calls("docker pull -q ")).containsExactlyInAnyOrder(ETCD, MONGO);
+        assertThat(calls("docker pull -q ")).containsExactlyInAnyOrder(ETCD, MONGO, RYUK);
+    }
+
+    @Test
+    void disablesRyukOnlyWithoutItsImage() throws Exception {
+        write("registry", ETCD, RYUK);
+        verify(0);
+        write("registry");
+        write("images", ETCD, MONGO);
+        verify(0);
+        assertThat(calls("ryuk disabled: ")).containsExactly("false", "true");
+    }
+
+    @Test
+    void testcontainersUsesTheSameRyukImage() throws IOException {
+        try (InputStream code = getClass().getResourceAsStream("/org/testcontainers/utility/RyukContainer.class")) {
+            assertThat(code).asString(StandardCharsets.ISO_8859_1).contains(RYUK);
+        }
     }
 
     @Test
