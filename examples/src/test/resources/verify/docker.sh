@@ -4,6 +4,7 @@ echo "docker $*" >>calls
 case $1 in
   image) grep -qsFx "$3" images ;;
   pull) grep -qsFx "$3" registry && echo "$3" >>images ;;
+  rm | rmi) [ ! -e removal-fails ] ;;
   info) echo dev.holdfast.engine=verify ;;
   images | ps)
     for argument; do

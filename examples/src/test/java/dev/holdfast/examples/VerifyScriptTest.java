@@ -159,6 +159,14 @@ class VerifyScriptTest {
     }
 
     @Test
+    void aFailedCleanupDoesNotEndTheRun() throws Exception {
+        write("label=dev.holdfast.pid", "orphan " + Integer.MAX_VALUE);
+        write("label=dev.holdfast.stand-in", "redis:8");
+        write("removal-fails");
+        assertThat(verify(0)).endsWith("6 passed, 0 failed, 0 skipped");
+    }
+
+    @Test
     void theVerdictsCountTheUntestedClaims() throws Exception {
         write("EtcdTckIT.json", """
                 {
