@@ -143,7 +143,13 @@ class VerifyScriptTest {
 
     @Test
     void removesOfficialTagsAndSupersededStandIns() throws Exception {
-        write("label=dev.holdfast.stand-in", "redis:8", "holdfast-stand-in/redis:8.0", "shop/redis:1", "<none>:<none>");
+        write(
+                "label=dev.holdfast.stand-in",
+                "redis:8",
+                "holdfast-stand-in/redis:8.0",
+                "shop/redis:1",
+                "redis:mine",
+                "<none>:<none>");
         write("images", "holdfast-stand-in/" + MONGO);
         verify(0);
         assertThat(calls("docker rmi -f ")).containsExactly("redis:8", "holdfast-stand-in/" + MONGO);
