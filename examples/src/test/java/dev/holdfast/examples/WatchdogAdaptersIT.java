@@ -132,7 +132,9 @@ class WatchdogAdaptersIT {
     @Test
     void lateUnlockOfAReentrantLockFails() {
         System.setProperty(ONLY, "G8_timedOutRequestRacesWithTheSameCaller");
-        assertThatThrownBy(() -> verify("redisson-watchdog", FencedLock::new))
+        assertThatThrownBy(() -> AdapterTck.of("redisson-watchdog", REDIS.address(), FencedLock::new)
+                        .watchdog(FencedLock.TIMEOUT)
+                        .verify())
                 .hasMessageContainingAll("Unsafe if a request outlives its timeout.", "of a release was held back");
     }
 
@@ -202,10 +204,13 @@ class WatchdogAdaptersIT {
 
     /** Redisson's {@code RFencedLock} with its watchdog. */
     private static final class FencedLock implements LockAdapter {
+        /** Outlasts Redisson's response timeout, after which its pool hands out a blocked connection again. */
+        static final Duration TIMEOUT = Duration.ofSeconds(3);
+
         private final RedissonClient redisson;
 
         FencedLock(InetSocketAddress server) {
-            Config config = new Config().setNettyThreads(2).setLockWatchdogTimeout(LEASE.toMillis());
+            Config config = new Config().setNettyThreads(2).setLockWatchdogTimeout(TIMEOUT.toMillis());
             config.useSingleServer()
                     .setAddress("redis://" + server.getHostString() + ":" + server.getPort())
                     .setConnectionMinimumIdleSize(1);

@@ -240,8 +240,9 @@ public final class InterleavingTrial {
         if (!plan.rival().isSameCaller()) {
             return true;
         }
-        boolean sameOwner = plan.rival() == Rival.SAME_CALLER_AND_LEASE && plan.operation() == SweptOperation.RELEASE;
-        return sameCallerWasProbed && (sameOwner || !Clients.ownerMayDependOnLease(ctx));
+        boolean sameOwner = plan.rival() == Rival.SAME_CALLER_AND_LEASE || !Clients.ownerMayDependOnLease(ctx);
+        // Only a late release shows that an adapter's owner is a thread or a client.
+        return sameCallerWasProbed && sameOwner && (plan.operation() == SweptOperation.RELEASE || !ctx.isAdapter());
     }
 
     /** Returns how long the rival of {@link #run()} had waited when its call blocked, or empty if it did not block. */
@@ -411,7 +412,6 @@ public final class InterleavingTrial {
         Optional<Lease> second = Optional.empty();
         if (client.awaitCalls()) {
             leases.stream().filter(Lease::isHeld).forEach(client::release);
-            useUntilBlocked(other, otherCalls);
             if (ctx.isAdapter()
                     && plan.operation() == SweptOperation.RELEASE
                     && ctx.effective().hold() == HoldModel.LEASE) {
@@ -422,6 +422,7 @@ public final class InterleavingTrial {
                         : request().lease();
                 ctx.sleep(lease.plus(CheckContext.SLACK));
             }
+            useUntilBlocked(other, otherCalls);
             second = tryAcquire(client, ctx.serverExpiry().plus(ctx.handoffLimit()));
         }
         if (second.isEmpty()) {
