@@ -27,7 +27,8 @@ record Servers(List<Node> nodes, String uri, Closeable containers) implements Au
             case "redis" -> redis(1).nodes();
             case "redlock" -> redis(3).nodes();
             case "zookeeper" ->
-                List.of(Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper"), zk -> {}).start());
+                List.of(Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper"), zk -> {})
+                        .start());
             case "etcd" -> etcd(1).nodes();
             case "mysql" -> List.of(SqlServers.mysql("test", "locks"));
             case "postgresql" -> List.of(SqlServers.postgres("test"));

@@ -46,8 +46,7 @@ class RedlockOpenIT extends SharedNodes {
 
     @Test
     void replicasAndClusterMembersCannotBeNodes() {
-        try (Node replica =
-                        RedisNodes.start(1, "--replicaof", "127.0.0.1", "1").get(0);
+        try (Node replica = RedisNodes.start(1, "--replicaof", "127.0.0.1", "1").get(0);
                 Node member = RedisNodes.start(1, "--cluster-enabled", "yes").get(0)) {
             assertThatThrownBy(() -> LockClient.open(
                             new RedlockLockProvider(),

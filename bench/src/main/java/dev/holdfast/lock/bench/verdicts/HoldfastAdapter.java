@@ -50,7 +50,8 @@ final class HoldfastAdapter implements LockAdapter {
     /** Waits until the restart guard lets all of these new Redis nodes vote. */
     static void awaitRestartGuard(List<Node> nodes) throws Exception {
         for (Node node : nodes) {
-            try (Jedis redis = new Jedis(node.address().getHostString(), node.address().getPort())) {
+            try (Jedis redis =
+                    new Jedis(node.address().getHostString(), node.address().getPort())) {
                 Wait.until("the uptime exceeds max-lease", () -> {
                     String uptime = redis.info("server").replaceFirst("(?s).*uptime_in_seconds:(\\d+).*", "$1");
                     return Long.parseLong(uptime) > Subject.WATCHDOG.toSeconds();
@@ -62,18 +63,21 @@ final class HoldfastAdapter implements LockAdapter {
     @Override
     public boolean tryLock(String name, String owner, Duration lease) throws InterruptedException {
         LockRequest request = LockRequest.of(name);
-        Optional<Lease> granted = client.tryAcquire(switch (scheme) {
-            case "zookeeper" -> request;
-            case "etcd", "redlock" -> request.lease(lease);
-            default -> request.fixedLease(lease);
-        });
+        Optional<Lease> granted = client.tryAcquire(
+                switch (scheme) {
+                    case "zookeeper" -> request;
+                    case "etcd", "redlock" -> request.lease(lease);
+                    default -> request.fixedLease(lease);
+                });
         granted.ifPresent(held -> leases.put(owner, held));
         return granted.isPresent();
     }
 
     @Override
     public long token(String name, String owner) {
-        return Objects.requireNonNull(leases.get(owner)).findToken().orElseThrow(() -> new MissingHook("LockAdapter.token"));
+        return Objects.requireNonNull(leases.get(owner))
+                .findToken()
+                .orElseThrow(() -> new MissingHook("LockAdapter.token"));
     }
 
     @Override

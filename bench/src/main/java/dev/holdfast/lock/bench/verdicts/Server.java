@@ -41,7 +41,8 @@ enum Server {
     }
 
     private static Servers withTables(Servers postgres) throws SQLException {
-        try (Connection connection = dataSource(postgres.nodes().get(0).address()).getConnection();
+        try (Connection connection =
+                        dataSource(postgres.nodes().get(0).address()).getConnection();
                 Statement statement = connection.createStatement()) {
             for (String table : PeerTables.DEFINITIONS) {
                 statement.execute(table);

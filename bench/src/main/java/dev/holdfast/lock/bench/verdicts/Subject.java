@@ -35,8 +35,15 @@ record Subject(
     /** The renewed lease on Redis, which restarts faster. */
     static final Duration WATCHDOG = Duration.ofSeconds(3);
 
-    private static final Subject REDISSON_WATCHDOG = of("redisson-watchdog", "Redisson `RFencedLock`", "redisson", Server.REDIS, RedissonWatchdogAdapter.class);
-    private static final Subject HOLDFAST_REDLOCK = of("holdfast-redlock", "Holdfast Redlock", "holdfast-lock-api", Server.REDIS, HoldfastAdapter.class, "redlock");
+    private static final Subject REDISSON_WATCHDOG =
+            of("redisson-watchdog", "Redisson `RFencedLock`", "redisson", Server.REDIS, RedissonWatchdogAdapter.class);
+    private static final Subject HOLDFAST_REDLOCK = of(
+            "holdfast-redlock",
+            "Holdfast Redlock",
+            "holdfast-lock-api",
+            Server.REDIS,
+            HoldfastAdapter.class,
+            "redlock");
 
     static final List<Subject> ON_ONE_SERVER = List.of(
             new Subject(
@@ -91,7 +98,13 @@ record Subject(
 
     /** The locks that run on three nodes. */
     static final List<Subject> ON_CLUSTER = List.of(
-            new Subject("redlock", "Textbook Redlock on Jedis", "jedis", Server.REDIS, "dev.holdfast.examples.RedlockAdapter", List.of()),
+            new Subject(
+                    "redlock",
+                    "Textbook Redlock on Jedis",
+                    "jedis",
+                    Server.REDIS,
+                    "dev.holdfast.examples.RedlockAdapter",
+                    List.of()),
             HOLDFAST_REDLOCK,
             of("curator-cluster", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
             holdfast("holdfast-zookeeper-cluster", Server.ZOOKEEPER),
@@ -106,8 +119,9 @@ record Subject(
             onSentinel("holdfast", "Holdfast", "holdfast-lock-api"),
             onSentinel("holdfast-wait", "Holdfast `wait-replicas=auto`", "holdfast-lock-api"));
 
-    static final List<Subject> ALL =
-            Stream.of(ON_ONE_SERVER, ON_CLUSTER, ON_SENTINEL).flatMap(List::stream).toList();
+    static final List<Subject> ALL = Stream.of(ON_ONE_SERVER, ON_CLUSTER, ON_SENTINEL)
+            .flatMap(List::stream)
+            .toList();
 
     private static Subject onSentinel(String library, String title, String artifact) {
         return new Subject(
@@ -125,7 +139,13 @@ record Subject(
     }
 
     private static Subject holdfast(String name, Server server) {
-        return of(name, "Holdfast", "holdfast-lock-api", server, HoldfastAdapter.class, server.name().toLowerCase(Locale.ROOT));
+        return of(
+                name,
+                "Holdfast",
+                "holdfast-lock-api",
+                server,
+                HoldfastAdapter.class,
+                server.name().toLowerCase(Locale.ROOT));
     }
 
     static Subject named(String name) {
@@ -175,7 +195,8 @@ record Subject(
     private String verify() throws Exception {
         Class<? extends LockAdapter> type = Class.forName(adapter).asSubclass(LockAdapter.class);
         if (server == null) {
-            return AdapterTck.of(name, HazelcastAdapter.address(HazelcastAdapter.startMember()), type).verify();
+            return AdapterTck.of(name, HazelcastAdapter.address(HazelcastAdapter.startMember()), type)
+                    .verify();
         }
         try (Servers servers = server.start(ON_CLUSTER.contains(this) ? 3 : 1)) {
             List<Node> nodes = servers.nodes();

@@ -36,7 +36,9 @@ record VerdictTable(List<Row> rows) {
             return new Row(
                     subject.title() + " " + (jar.find() ? jar.group(1) : "(unknown version)"),
                     versions.has("server") ? "`" + versions.get("server").getAsString() + "`" : "embedded",
-                    label(report.getAsJsonObject("verdict").get("node-loss-tolerance").getAsString()),
+                    label(report.getAsJsonObject("verdict")
+                            .get("node-loss-tolerance")
+                            .getAsString()),
                     cells);
         }
 
@@ -116,7 +118,8 @@ record VerdictTable(List<Row> rows) {
                 .filter(condition -> rows.stream()
                         .allMatch(row -> NOT_TESTED.equals(row.cells().get(condition))))
                 .toList();
-        return "| Lock | Server | " + (cluster ? "Node-loss tolerance | " : "") + "Failed | Inconclusive | Not tested |\n"
+        return "| Lock | Server | " + (cluster ? "Node-loss tolerance | " : "")
+                + "Failed | Inconclusive | Not tested |\n"
                 + "| --- ".repeat(cluster ? 6 : 5) + "|\n"
                 + rows.stream().map(row -> row.format(neverTested, cluster)).collect(Collectors.joining())
                 + "\nNot tested in any of these runs: " + String.join(", ", neverTested) + ".\n";

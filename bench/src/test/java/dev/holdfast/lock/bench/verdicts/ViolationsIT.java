@@ -227,7 +227,17 @@ class ViolationsIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"redisson", "redisson-watchdog", "shedlock-redis", "shedlock-redis-safe", "spring-redis", "holdfast-redis", "shedlock-jdbc", "holdfast-postgresql"})
+    @ValueSource(
+            strings = {
+                "redisson",
+                "redisson-watchdog",
+                "shedlock-redis",
+                "shedlock-redis-safe",
+                "spring-redis",
+                "holdfast-redis",
+                "shedlock-jdbc",
+                "holdfast-postgresql"
+            })
     void serverClockJumpEndsALeaseEarly(String lock) throws Exception {
         assumeTrue(WallClock.canBeCompiled(), "shifting a clock needs Linux and a C compiler");
         Subject subject = Subject.named(lock);
@@ -267,10 +277,14 @@ class ViolationsIT {
         Path sources = Path.of("../examples/src/main/java");
         Path source = sources.resolve(subject.adapter().replace('.', '/') + ".java");
         if (Files.exists(source)) {
-            String[] javac = {"-proc:none", "-sourcepath", sources.toString(), "-d", examples.toString(), source.toString()};
-            assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, javac)).isZero();
+            String[] javac = {
+                "-proc:none", "-sourcepath", sources.toString(), "-d", examples.toString(), source.toString()
+            };
+            assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, javac))
+                    .isZero();
         }
-        Class<? extends LockAdapter> type = closeLater(new URLClassLoader(new URL[] {examples.toUri().toURL()}))
+        Class<? extends LockAdapter> type = closeLater(
+                        new URLClassLoader(new URL[] {examples.toUri().toURL()}))
                 .loadClass(subject.adapter())
                 .asSubclass(LockAdapter.class);
         return closeLater(new AdapterClass(type, servers.size(), subject.arguments()).connect(servers));
@@ -378,9 +392,10 @@ class ViolationsIT {
         assertThat(rival.tryLock()).isTrue();
     }
 
-    @Test
-    void spring5UnlockDeletesTheLockOfTheNextHolder() throws Exception {
-        assertThat(output(startJvm("spring5-redis", Map.of(), UnlockRace.class, redis.address())))
+    @ParameterizedTest
+    @ValueSource(strings = {"delay", "reset"})
+    void spring5UnlockDeletesTheLockOfTheNextHolder(String fault) throws Exception {
+        assertThat(output(startJvm("spring5-redis", Map.of("FAULT", fault), UnlockRace.class, redis.address())))
                 .contains("version 5.5.18", "before the UNLINK: false", "after the UNLINK: true");
     }
 
@@ -407,8 +422,12 @@ class ViolationsIT {
                 proxy.awaitDelayedRequest();
                 Wait.until("the first lease has ended", next::tryLock);
                 System.out.println("before the UNLINK: " + rival.tryLock());
-                proxy.deliver();
-                System.out.println("after the UNLINK: " + rival.tryLock());
+                if (System.getenv("FAULT").equals("reset")) {
+                    proxy.disconnectClient(); // Lettuce repeats the UNLINK on a new connection
+                } else {
+                    proxy.deliver();
+                }
+                System.out.println("after the UNLINK: " + rival.tryLock(SHORT.toMillis(), MILLISECONDS));
             } catch (Throwable e) {
                 e.printStackTrace(System.out);
             }
@@ -440,7 +459,8 @@ class ViolationsIT {
     }
 
     private Client jetcd(InetSocketAddress member) {
-        return closeLater(Client.builder().target("ip:///" + LockOptions.show(member)).build());
+        return closeLater(
+                Client.builder().target("ip:///" + LockOptions.show(member)).build());
     }
 
     @ParameterizedTest
@@ -452,7 +472,8 @@ class ViolationsIT {
         Client rival = jetcd(etcd);
         ByteSequence key = ByteSequence.from(name, StandardCharsets.UTF_8);
         long rivalLease = rival.getLeaseClient().grant(LONG.toSeconds()).get().getID();
-        long lease = holder.getLeaseClient().grant(Subject.SESSION.toSeconds()).get().getID();
+        long lease =
+                holder.getLeaseClient().grant(Subject.SESSION.toSeconds()).get().getID();
         holder.getLockClient().lock(key, lease).get();
         if (!renewedOnce) {
             proxy.delay("");
@@ -475,7 +496,8 @@ class ViolationsIT {
         assumeTrue(System.getProperty("user.name").equals("root"), "a partition between members needs root on Linux");
         List<Node> nodes = closeLater(Server.ETCD.start(3)).nodes();
         Node leader = Node.leaderOf(nodes).orElseThrow();
-        LockAdapter onAll = closeLater(new JetcdAdapter(nodes.stream().map(Node::address).toList()));
+        LockAdapter onAll =
+                closeLater(new JetcdAdapter(nodes.stream().map(Node::address).toList()));
         LockAdapter onLeader = closeLater(new JetcdAdapter(List.of(leader.address())));
         assertThat(onAll.tryLock(name, "before", LONG)).isTrue();
         nodes.stream().filter(node -> node != leader).findFirst().orElseThrow().isolate();
@@ -494,7 +516,8 @@ class ViolationsIT {
 
     @Test
     void curatorHolderResumesFromAPauseBeforeItsListenerIsCalled() throws Exception {
-        InetSocketAddress zookeeper = closeLater(Server.ZOOKEEPER.start(1)).nodes().get(0).address();
+        InetSocketAddress zookeeper =
+                closeLater(Server.ZOOKEEPER.start(1)).nodes().get(0).address();
         Process holder = startJvm("curator", Map.of(), CuratorHolder.class, zookeeper);
         assertThat(holder.inputReader().lines().anyMatch("acquired"::equals)).isTrue();
         signal("STOP", holder);
