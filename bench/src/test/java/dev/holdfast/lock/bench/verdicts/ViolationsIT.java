@@ -392,9 +392,10 @@ class ViolationsIT {
         assertThat(rival.tryLock()).isTrue();
     }
 
-    @Test
-    void spring5UnlockDeletesTheLockOfTheNextHolder() throws Exception {
-        assertThat(output(startJvm("spring5-redis", Map.of(), UnlockRace.class, redis.address())))
+    @ParameterizedTest
+    @ValueSource(strings = {"delay", "reset"})
+    void spring5UnlockDeletesTheLockOfTheNextHolder(String fault) throws Exception {
+        assertThat(output(startJvm("spring5-redis", Map.of("FAULT", fault), UnlockRace.class, redis.address())))
                 .contains("version 5.5.18", "before the UNLINK: false", "after the UNLINK: true");
     }
 
@@ -421,8 +422,12 @@ class ViolationsIT {
                 proxy.awaitDelayedRequest();
                 Wait.until("the first lease has ended", next::tryLock);
                 System.out.println("before the UNLINK: " + rival.tryLock());
-                proxy.deliver();
-                System.out.println("after the UNLINK: " + rival.tryLock());
+                if (System.getenv("FAULT").equals("reset")) {
+                    proxy.disconnectClient(); // Lettuce repeats the UNLINK on a new connection
+                } else {
+                    proxy.deliver();
+                }
+                System.out.println("after the UNLINK: " + rival.tryLock(SHORT.toMillis(), MILLISECONDS));
             } catch (Throwable e) {
                 e.printStackTrace(System.out);
             }
