@@ -15,7 +15,8 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 @Tag("slow")
 class TakerProcessTest {
-    private static final Duration LEASE = Duration.ofMillis(300);
+    /** Outlasts the class loading that follows the first grant in a new JVM on a busy machine. */
+    private static final Duration LEASE = Duration.ofSeconds(3);
 
     /** The reused JVM opens a new client with no state from the previous one. */
     @Test
