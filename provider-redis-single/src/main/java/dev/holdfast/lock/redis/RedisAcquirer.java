@@ -10,10 +10,12 @@ import dev.holdfast.lock.redis.client.RedisConnector;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
 import dev.holdfast.lock.redis.client.RedisScript;
 import dev.holdfast.lock.redis.client.Reservations;
+import dev.holdfast.lock.redis.client.topology.ReplicaWait;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,6 +38,7 @@ final class RedisAcquirer {
     /** The longest sleep otherwise. If a notified client dies, no notification follows when its reservation expires. */
     private static final long MAX_SLEEP_MILLIS = 1000;
 
+    private final RedisConnector connector;
     private final RedisMonitor monitor;
     private final RedisKeys keys;
     private final RedisLockStore store;
@@ -43,6 +46,7 @@ final class RedisAcquirer {
     private final RedisReaders readers = new RedisReaders();
     private final Reservations reservations;
     private final boolean clockTokens;
+    private final boolean repeatsAfterFailover;
 
     /** Once true, this client follows the clock even if a durable server comes back with an old, small counter. */
     private volatile boolean sawClockToken;
@@ -57,11 +61,13 @@ final class RedisAcquirer {
             RedisKeys keys,
             RedisLockStore store,
             TimeSource time) {
+        this.connector = connector;
         this.monitor = monitor;
         this.keys = keys;
         this.store = store;
         clockTokens = settings.tokens() == RedisSettings.Tokens.CLOCK;
 
+        repeatsAfterFailover = settings.waitReplicas().orElse(0) == ReplicaWait.AUTO;
         reservations = new Reservations(time);
         waiters = new RedisWaiters(connector, settings, keys, reservations.clientId(), time);
     }
@@ -83,13 +89,37 @@ final class RedisAcquirer {
             throws BackendException, InterruptedException {
         Reservations.Retries retries = reservations.retries(deadline);
         while (true) {
-            Reply reply = request.send();
+            Reply reply = repeatsAfterFailover ? sendAcrossFailover(attempt, request) : request.send();
             AcquireResult result = result(attempt, reply);
             if (attempt.mayQueue()
                     || !(reply.value() instanceof Long code)
                     || code > RESERVED
                     || !retries.pause(RESERVED - code)) {
                 return result;
+            }
+        }
+    }
+
+    /**
+     * Repeats a request whose wait for the replicas was ended by a failover, so that a call without a wait succeeds.
+     * Other unknown outcomes are left to the engine, which must know that the first request may still arrive.
+     */
+    private Reply sendAcrossFailover(AcquireAttempt attempt, Request request)
+            throws BackendException, InterruptedException {
+        String key = keys.lock(attempt.name());
+        InetSocketAddress primary = connector.knownPrimaryOf(key);
+        try {
+            return request.send();
+        } catch (BackendException first) {
+            if (first.kind() != BackendException.Kind.UNCLEAR
+                    || Objects.equals(primary, connector.knownPrimaryOf(key))) {
+                throw first;
+            }
+            try {
+                return request.send();
+            } catch (BackendException second) {
+                // The new primary may have the first grant, so the outcome stays unknown.
+                throw new BackendException(first.kind(), first.getMessage() + "; then " + second.getMessage(), second);
             }
         }
     }

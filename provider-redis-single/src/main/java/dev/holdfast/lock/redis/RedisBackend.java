@@ -57,7 +57,7 @@ sealed class RedisBackend implements LockBackend, ReleaseSignals, RenewTogether,
         return Backends.open(server, connector::close, () -> {
             boolean sharded = connector.topology() == RedisTopology.CLUSTER || settings.hashTags();
             RedisKeys keys = new RedisKeys(settings.layout(), new RedisNames(settings.namespace()), sharded);
-            ReplicaWait replicas = new ReplicaWait(settings.waitReplicas().orElse(0), time);
+            ReplicaWait replicas = new ReplicaWait(settings.waitReplicas().orElse(0), connector, time);
             RedisLockStore store = new RedisLockStore(connector, settings, keys, replicas, time);
             connector.onPrimaryChange(store.failoverCheck()::primaryReplaced);
             RedisMonitor monitor = new RedisMonitor(

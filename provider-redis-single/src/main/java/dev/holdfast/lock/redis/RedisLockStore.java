@@ -35,7 +35,7 @@ final class RedisLockStore {
     RedisLockStore(
             RedisConnector connector, RedisSettings settings, RedisKeys keys, ReplicaWait replicas, TimeSource time) {
         this.connector = connector;
-        replicated = replicas.on(connector);
+        replicated = replicas.runner();
         this.keys = keys;
         layout = keys.layout();
         RedisRecentReleases released = new RedisRecentReleases(connector, settings, this::releaseCall, time);

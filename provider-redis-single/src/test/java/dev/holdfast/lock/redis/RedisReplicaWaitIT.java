@@ -3,7 +3,6 @@ package dev.holdfast.lock.redis;
 import static dev.holdfast.lock.redis.Clients.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
@@ -163,12 +162,10 @@ class RedisReplicaWaitIT {
     }
 
     @Test
-    void aReplicaThatLeavesCostsOneAttemptAndIsAwaitedAgainWhenItReturns() throws Exception {
-        LockClient client = clients.open(primary.uri() + AUTO);
+    void aReplicaThatLeavesFailsNoCallAndIsAwaitedAgainWhenItReturns() throws Exception {
+        LockClient client = clients.open(primary.uri() + AUTO + "&operation-timeout=4s");
         try (LoggedWarnings warnings = new LoggedWarnings()) {
             detach();
-            var unused =
-                    catchThrowable(() -> client.tryRun(LockRequest.of("first").waitUpTo(Duration.ZERO), l -> {}));
             for (int i = 0; i < 20; i++) {
                 assertThat(client.tryRun(X, lease -> {})).isTrue();
             }
@@ -211,13 +208,21 @@ class RedisReplicaWaitIT {
     }
 
     @Test
-    void oneOfTwoReplicasSuffices() throws Exception {
+    void aGrantWaitsForTheSlowerReplicaButDoesNotNeedIt() throws Exception {
         try (TestServer second = TestServer.with()) {
             attach(second, 2);
-            LockClient client = clients.open(primary.uri() + AUTO);
-
+            LockClient client = clients.open(primary.uri() + AUTO + "&operation-timeout=10s");
             second.pause();
+            long start = Wait.TIME.nanoTime();
             assertThat(client.tryRun(X, lease -> {})).isTrue();
+            assertThat(Wait.since(start)).isGreaterThan(Duration.ofSeconds(1));
+            // These calls would take minutes if each waited for the silent replica.
+            soon(Background.start(() -> {
+                for (int i = 0; i < 200; i++) {
+                    client.acquire(X).close();
+                }
+                return true;
+            }));
             second.unpause();
             second.kill();
             assertThat(client.tryRun(X, lease -> {})).isTrue();

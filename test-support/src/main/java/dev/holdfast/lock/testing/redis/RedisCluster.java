@@ -16,7 +16,7 @@ public final class RedisCluster extends RedisDeployment {
     private static final int BUS_PORT_OFFSET = 10_000;
 
     private RedisCluster() throws IOException {
-        super(SHARDS);
+        super(2 * SHARDS);
     }
 
     /** Starts the deployment, and waits until it is healthy. */

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Replicated Redis servers in one container; each primary has one replica. Failure detection is slow except during
+ * Replicated Redis servers in one container; each primary has a replica as its partner. Failure detection is slow except during
  * {@link #awaitPromotion}, so a busy machine causes no failover. Call {@link #heal()} after each fault.
  */
 public abstract sealed class RedisDeployment implements AutoCloseable permits RedisSentinels, RedisCluster {
@@ -24,9 +24,9 @@ public abstract sealed class RedisDeployment implements AutoCloseable permits Re
     private final List<Integer> ports = new ArrayList<>();
     private final Map<String, String> files = new HashMap<>();
 
-    /** Creates the processes of this many pairs of servers, without starting them. */
-    RedisDeployment(int pairs) throws IOException {
-        while (servers.size() < 2 * pairs) {
+    /** Creates the processes of this many servers, without starting them. */
+    RedisDeployment(int count) throws IOException {
+        while (servers.size() < count) {
             servers.add(addProcess("server " + servers.size(), false));
         }
     }

@@ -16,18 +16,25 @@ public final class RedisSentinels extends RedisDeployment {
             .mapToObj(i -> addProcess("sentinel " + i, true))
             .toList();
 
-    private RedisSentinels() throws IOException {
-        super(1);
+    private RedisSentinels(int replicas) throws IOException {
+        super(1 + replicas);
     }
 
     /** Starts the deployment, and waits until it is healthy. */
     public static RedisSentinels start() throws Exception {
-        return start(new RedisSentinels());
+        return start(new RedisSentinels(1));
+    }
+
+    /** Starts a deployment with a third server, a replica whose priority keeps it from being promoted. */
+    public static RedisSentinels startWithSecondReplica() throws Exception {
+        RedisSentinels deployment = new RedisSentinels(2);
+        deployment.addFile(deployment.servers().get(2).file("conf"), "replica-priority 0\n");
+        return start(deployment);
     }
 
     /** Starts a deployment whose processes also accept TLS. The Sentinels announce the ports without TLS. */
     public static RedisSentinels startWithTls(Identity ofServers, Identity ofSentinels) throws Exception {
-        RedisSentinels deployment = new RedisSentinels();
+        RedisSentinels deployment = new RedisSentinels(1);
         for (RedisProcess process : deployment.processes()) {
             deployment.addTls(process, deployment.sentinels.contains(process) ? ofSentinels : ofServers);
         }
@@ -36,14 +43,20 @@ public final class RedisSentinels extends RedisDeployment {
 
     private static RedisSentinels start(RedisSentinels deployment) throws Exception {
         deployment.sentinels.forEach(deployment::configure);
-        deployment.addFile(
-                deployment.servers().get(1).file("conf"),
-                "replicaof 127.0.0.1 " + deployment.servers().get(0).port() + "\n");
+        for (RedisProcess replica : deployment.firstReplicas()) {
+            deployment.addFile(
+                    replica.file("conf"),
+                    "replicaof 127.0.0.1 " + deployment.servers().get(0).port() + "\n");
+        }
         deployment.launch();
         return deployment;
     }
 
-    /** Lists the replica and the other Sentinels, because discovering them takes up to ten seconds. */
+    private List<RedisProcess> firstReplicas() {
+        return servers().subList(1, servers().size());
+    }
+
+    /** Lists the replicas and the other Sentinels, because discovering them takes up to ten seconds. */
     private void configure(RedisProcess sentinel) {
         String file = sentinel.file("conf");
         addFile(file, "sentinel myid " + id(sentinel) + "\n");
@@ -51,10 +64,9 @@ public final class RedisSentinels extends RedisDeployment {
                 file,
                 "sentinel monitor " + MASTER + " 127.0.0.1 " + servers().get(0).port() + " 2\n");
         addFile(file, "sentinel failover-timeout " + MASTER + " 3000\n");
-        addFile(
-                file,
-                "sentinel known-replica " + MASTER + " 127.0.0.1 "
-                        + servers().get(1).port() + "\n");
+        for (RedisProcess replica : firstReplicas()) {
+            addFile(file, "sentinel known-replica " + MASTER + " 127.0.0.1 " + replica.port() + "\n");
+        }
         for (RedisProcess other : sentinels) {
             if (other != sentinel) {
                 addFile(
@@ -158,9 +170,10 @@ public final class RedisSentinels extends RedisDeployment {
     }
 
     private static boolean hasSeenTheReplica(RedisProcess sentinel) {
-        String replicas = sentinel.call("SENTINEL", "REPLICAS", MASTER);
         // Before the first INFO response, the role is only assumed and the replica's primary is unknown.
-        return replicas.contains("role-reported, slave, ") && replicas.contains("master-host, 127.0.0.1, ");
+        return sentinel.list("SENTINEL", "REPLICAS", MASTER).stream()
+                .allMatch(replica ->
+                        replica.contains("role-reported, slave, ") && replica.contains("master-host, 127.0.0.1, "));
     }
 
     private void setInfoPeriod(int millis) {

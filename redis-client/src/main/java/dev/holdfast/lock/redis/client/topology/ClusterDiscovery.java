@@ -12,13 +12,10 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -104,7 +101,7 @@ final class ClusterDiscovery implements Discovery {
     @Override
     public void open(Consumer<Routes> listener, long deadline) throws BackendException, InterruptedException {
         mutex.run(() -> this.listener = listener);
-        Survey survey = new Survey(
+        Survey<ClusterView> survey = survey(
                 Stream.concat(seeds.stream(), remembered.stream()).distinct().toList(),
                 all -> majority(ofSeeds(all)).size() > seeds.size() / 2);
         time.awaitAny(deadline, survey.oneResponded, survey.finished);
@@ -130,7 +127,7 @@ final class ClusterDiscovery implements Discovery {
         return views.stream().filter(view -> seeds.contains(view.respondent())).toList();
     }
 
-    private List<ClusterView> deciding(Survey survey) {
+    private List<ClusterView> deciding(Survey<ClusterView> survey) {
         List<ClusterView> all = List.copyOf(survey.views);
         return ofSeeds(all).isEmpty() ? all : ofSeeds(all);
     }
@@ -211,6 +208,21 @@ final class ClusterDiscovery implements Discovery {
         return source;
     }
 
+    /** A failover needs the votes of most primaries. A sole primary cannot vouch for itself, because it may be cut off. */
+    @Override
+    public boolean isConfirmed(InetSocketAddress primary, long deadline) throws InterruptedException {
+        List<InetSocketAddress> voters = latest().primaries();
+        Predicate<ClusterView> confirms =
+                view -> isOwn(view) && view.primaries().contains(primary);
+        return voters.size() > 1
+                && survey(voters, views -> views.stream().filter(confirms).count() > voters.size() / 2)
+                        .sufficesBy(deadline);
+    }
+
+    private Survey<ClusterView> survey(List<InetSocketAddress> members, Predicate<List<ClusterView>> suffice) {
+        return new Survey<>(time, members, this::ask, suffice);
+    }
+
     private ClusterView ask(InetSocketAddress member) throws BackendException, InterruptedException {
         long now = time.nanoTime();
         return ClusterView.read(nodes.get(member), member, false, now, now + operationTimeout);
@@ -248,7 +260,7 @@ final class ClusterDiscovery implements Discovery {
             return;
         }
         List<InetSocketAddress> trusted = configured.get();
-        Survey survey = new Survey(
+        Survey<ClusterView> survey = survey(
                 Stream.concat(trusted.stream(), latest().members().stream())
                         .distinct()
                         .toList(),
@@ -296,7 +308,7 @@ final class ClusterDiscovery implements Discovery {
         }
         mutex.run(() -> reconsiderAt = time.nanoTime() + RECONSIDER_AFTER);
         List<InetSocketAddress> trusted = configured.get().stream().distinct().toList();
-        Survey survey = new Survey(trusted, views -> majority(views).size() > trusted.size() / 2);
+        Survey<ClusterView> survey = survey(trusted, views -> majority(views).size() > trusted.size() / 2);
         time.await(survey.finished, time.nanoTime() + operationTimeout);
         List<ClusterView> majority = majority(List.copyOf(survey.views));
         if (majority.size() > trusted.size() / 2
@@ -313,28 +325,5 @@ final class ClusterDiscovery implements Discovery {
     @Override
     public void close() {
         nodes.close();
-    }
-
-    /** Concurrent queries of several addresses. */
-    private final class Survey {
-        final Map<String, CompletableFuture<@Nullable Exception>> queries = new LinkedHashMap<>();
-        final List<ClusterView> views = new CopyOnWriteArrayList<>();
-        final CompletableFuture<Void> oneResponded = new CompletableFuture<>();
-        /** Completes when the views suffice, or when all queries have ended. */
-        final CompletableFuture<Void> finished = new CompletableFuture<>();
-
-        Survey(List<InetSocketAddress> addresses, Predicate<List<ClusterView>> suffice) {
-            for (InetSocketAddress address : addresses) {
-                queries.put(LockOptions.show(address), Queries.start(time, () -> {
-                    views.add(ask(address));
-                    oneResponded.complete(null);
-                    if (suffice.test(List.copyOf(views))) {
-                        finished.complete(null);
-                    }
-                }));
-            }
-            var unused = CompletableFuture.allOf(queries.values().toArray(CompletableFuture<?>[]::new))
-                    .thenRun(() -> finished.complete(null));
-        }
     }
 }

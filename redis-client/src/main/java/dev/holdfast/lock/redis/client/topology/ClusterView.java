@@ -89,9 +89,13 @@ record ClusterView(
         return (nodeIds.isEmpty() && other.nodeIds.isEmpty()) || !Collections.disjoint(nodeIds, other.nodeIds);
     }
 
+    List<InetSocketAddress> primaries() {
+        return ranges.stream().map(Routes.Range::owner).distinct().toList();
+    }
+
     /** Returns every address of this view. The replicas come first, because they serve no lock requests. */
     List<InetSocketAddress> members() {
-        return Stream.of(replicas.stream(), ranges.stream().map(Routes.Range::owner), Stream.of(respondent))
+        return Stream.of(replicas.stream(), primaries().stream(), Stream.of(respondent))
                 .flatMap(addresses -> addresses)
                 .distinct()
                 .toList();

@@ -2,6 +2,7 @@ package dev.holdfast.lock.redis.client.topology;
 
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.spi.BackendException;
+import java.net.InetSocketAddress;
 import java.util.function.Consumer;
 
 /** Finds the primaries of a deployment. Implementations are thread-safe. */
@@ -23,6 +24,16 @@ interface Discovery {
 
     /** Reports a change that is known without a query. Runs before each request. */
     default void beforeRequest() {}
+
+    /** Asks the servers that decide on a failover, and returns whether most of them name this primary in time. */
+    default boolean isConfirmed(InetSocketAddress primary, long deadline) throws InterruptedException {
+        return false;
+    }
+
+    /** Asks whether a failover of this primary has begun. Returns false if no server says so in time. */
+    default boolean isBeingReplaced(InetSocketAddress primary, long deadline) throws InterruptedException {
+        return false;
+    }
 
     /** Closes the connections. */
     default void close() {}

@@ -40,7 +40,7 @@ record NodeScripts(ReplicaWait replicas, TimeSource time) {
 
     Reply run(NodeConnector node, RedisScript script, boolean asking, byte[][] call, long deadline)
             throws BackendException, InterruptedException {
-        return !asking && replicas.required(node, script, deadline) == 0
+        return !asking && replicas.awaited(node, script, deadline) == 0
                 ? node.run(script, deadline, call)
                 : exchange(node, script, asking, List.<byte[][]>of(call), deadline)
                         .get(0);
@@ -50,7 +50,7 @@ record NodeScripts(ReplicaWait replicas, TimeSource time) {
     List<Outcome> runEach(NodeConnector node, RedisScript script, List<byte[][]> calls, long deadline)
             throws InterruptedException {
         try {
-            if (replicas.required(node, script, deadline) == 0) {
+            if (replicas.awaited(node, script, deadline) == 0) {
                 return node.runEach(script, calls, deadline);
             }
         } catch (BackendException e) {
@@ -101,7 +101,7 @@ record NodeScripts(ReplicaWait replicas, TimeSource time) {
             commands.add(evaluation(script, load && commands.size() == first, call));
         }
         long sentAt = time.nanoTime();
-        List<?> responses = replicas.required(node, script, deadline) == 0
+        List<?> responses = replicas.awaited(node, script, deadline) == 0
                 ? node.exchange(script.toString(), commands, script.hasPriority(), deadline)
                 : replicas.exchange(node, script, commands, deadline);
         return responses.subList(first, first + calls.size()).stream()

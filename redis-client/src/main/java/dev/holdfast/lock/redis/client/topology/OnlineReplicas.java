@@ -14,58 +14,92 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers which replicas of one primary can acknowledge a write, according to INFO.
+ * Remembers how many replicas of one primary a grant waits for.
  *
- * <p>A replica that has gone causes a shortfall, which invalidates the reading. Nothing reveals a replica that has
- * come, so a reading without replicas is valid only briefly. This class is thread-safe.
+ * <p>INFO raises the number at once, but lowers it only late: a replica that has just left may have been promoted, and
+ * the primary keeps accepting writes that the failover will discard. This class is thread-safe.
  */
 final class OnlineReplicas {
     private static final System.Logger LOG = System.getLogger(OnlineReplicas.class.getPackageName());
-    private static final long EMPTY_VALIDITY = Duration.ofSeconds(1).toNanos();
+    private static final long VALIDITY = Duration.ofSeconds(1).toNanos();
+    /** How long a missing replica is awaited, unless a request gives up on it. Outlasts a planned failover. */
+    private static final long MEMORY = Duration.ofSeconds(10).toNanos();
+    /** A replica reports its offset every second, and its lag is the whole seconds since the latest report. */
+    private static final Pattern RESPONSIVE = Pattern.compile(",lag=[01]\\b");
+
     private static final Pattern ONLINE = Pattern.compile("ip=([^,]*),port=(\\d+),state=online,offset=(\\d+)");
 
-    /** @param offsets the replication offset that each replica has acknowledged, by its address */
-    private record Reading(Map<String, String> offsets, long sentAt) {}
+    /**
+     * @param offsets the replication offset that each online replica has acknowledged, by its address
+     * @param responsive how many of them have reported recently
+     */
+    private record Reading(Map<String, String> offsets, int responsive) {
+        /** A silent replica can still be promoted, so one acknowledgement is needed while any replica is online. */
+        int minimum() {
+            return offsets.isEmpty() ? 0 : 1;
+        }
+    }
 
     private final String primary;
     private final TimeSource time;
     private final Mutex mutex = new Mutex();
 
-    /** Changed under the mutex. */
+    // Changed under the mutex.
     private volatile @Nullable Reading latest;
-
-    private volatile long invalidatedAt;
+    private volatile long readAt;
+    private volatile int awaited = 1;
+    /** Since when all readings have had fewer replicas than are awaited. */
+    private @Nullable Long missingSince;
 
     OnlineReplicas(String primary, TimeSource time) {
         this.primary = primary;
         this.time = time;
-        invalidatedAt = time.nanoTime();
     }
 
     static byte[][] query() {
         return Queries.command("INFO", "replication");
     }
 
-    /** Returns whether the primary has an online replica. Asks the primary only if the latest reading is outdated. */
-    boolean exist(NodeConnector node, boolean priority, long deadline) throws BackendException, InterruptedException {
-        long now = time.nanoTime();
-        if (isOutdated(latest, now)) {
-            List<?> responses = node.exchange("INFO", List.<byte[][]>of(query()), priority, deadline);
-            update(ServerInfo.parseInfo(Queries.text(responses.get(0))), now);
+    /** Returns the number of replicas to wait for. Asks the primary only if no replica is known. */
+    int awaited(NodeConnector node, boolean priority, long deadline) throws BackendException, InterruptedException {
+        if (latest == null || (awaited == 0 && isOutdated())) {
+            read(node, priority, deadline);
         }
+        return awaited;
+    }
+
+    /** Returns whether a replica may have come since the latest reading. */
+    boolean isOutdated() {
+        return time.nanoTime() - readAt > VALIDITY;
+    }
+
+    /** Asks the primary whether any replica is online. */
+    boolean exist(NodeConnector node, boolean priority, long deadline) throws BackendException, InterruptedException {
+        read(node, priority, deadline);
         Reading reading = latest;
-        return reading == null || !reading.offsets.isEmpty();
+        return reading == null || reading.minimum() > 0;
     }
 
-    private boolean isOutdated(@Nullable Reading reading, long now) {
-        return reading == null
-                || (reading.offsets.isEmpty()
-                        ? now - reading.sentAt > EMPTY_VALIDITY
-                        : reading.sentAt - invalidatedAt < 0);
+    private void read(NodeConnector node, boolean priority, long deadline)
+            throws BackendException, InterruptedException {
+        long now = time.nanoTime();
+        received(
+                node.exchange("INFO", List.<byte[][]>of(query()), priority, deadline)
+                        .get(0),
+                now);
     }
 
-    void invalidate() {
-        invalidatedAt = time.nanoTime();
+    /** Takes the response to {@link #query}. */
+    void received(@Nullable Object response, long sentAt) {
+        update(ServerInfo.parseInfo(Queries.text(response)), sentAt);
+    }
+
+    /** Stops waiting for the replicas that have not acknowledged, until a later reading shows them as responsive. */
+    void lowerTo(int acknowledged) {
+        mutex.run(() -> {
+            readAt = time.nanoTime();
+            await(acknowledged);
+        });
     }
 
     /** Takes the fields of INFO, unless a later reading is known or the server has ceased to be a primary. */
@@ -75,35 +109,52 @@ final class OnlineReplicas {
         }
         mutex.run(() -> {
             Reading previous = latest;
-            if (previous != null && sentAt - previous.sentAt < 0) {
+            if (previous != null && sentAt - readAt < 0) {
                 return;
             }
-            Map<String, String> offsets = parse(info, previous == null ? Map.of() : previous.offsets);
-            latest = new Reading(offsets, sentAt);
-            if (offsets.isEmpty() != (previous != null && previous.offsets.isEmpty())) {
-                time.execute(() -> logChange(offsets.isEmpty()));
+            Reading reading = parse(info, previous == null ? Map.of() : previous.offsets);
+            int found = Math.max(reading.responsive, reading.minimum());
+            if (missingSince == null) {
+                missingSince = sentAt;
             }
+            if (previous == null || found >= awaited || sentAt - missingSince > MEMORY) {
+                await(found);
+            }
+            readAt = sentAt;
+            latest = reading;
         });
+    }
+
+    /** The caller holds the mutex. */
+    private void await(int replicas) {
+        if ((replicas == 0) != (awaited == 0)) {
+            time.execute(() -> logChange(replicas == 0));
+        }
+        awaited = replicas;
+        missingSince = null;
     }
 
     /**
      * A replica is listed as online while it still loads its snapshot, but has then acknowledged no offset. Offset 0 is
      * also genuine, if the replica was online before the primary's first write.
      */
-    private static Map<String, String> parse(Map<String, String> info, Map<String, String> previous) {
+    private static Reading parse(Map<String, String> info, Map<String, String> previous) {
         boolean unwritten = "0".equals(info.get("master_repl_offset"));
         Map<String, String> offsets = new TreeMap<>();
+        int responsive = 0;
         for (int i = 0; info.containsKey("slave" + i); i++) {
-            Matcher replica = ONLINE.matcher(info.get("slave" + i));
+            String line = info.get("slave" + i);
+            Matcher replica = ONLINE.matcher(line);
             if (replica.lookingAt()) {
                 String address = replica.group(1) + ":" + replica.group(2);
                 String offset = replica.group(3);
                 if (!offset.equals("0") || unwritten || offset.equals(previous.get(address))) {
                     offsets.put(address, offset);
+                    responsive += RESPONSIVE.matcher(line).find() ? 1 : 0;
                 }
             }
         }
-        return offsets;
+        return new Reading(offsets, responsive);
     }
 
     private void logChange(boolean none) {

@@ -18,6 +18,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements the option {@code wait-replicas}: a script counts only if enough replicas acknowledge its writes.
@@ -28,40 +29,50 @@ import java.util.regex.Pattern;
  * replica, releases and the application still get connections. This class is thread-safe.
  */
 public final class ReplicaWait {
-    /** Requires one replica while a primary has one online, and otherwise none. */
+    /** Adapts to the replicas that each primary has; see {@code AutoWait}. */
     public static final int AUTO = -1;
 
-    /** The errors of WAIT itself, which follow a script that has run. A demoted primary responds with UNBLOCKED. */
-    private static final Pattern WAIT_ERROR = Pattern.compile("(?is)^UNBLOCKED|^ERR WAIT|['`]wait['`]");
+    /** How long a grant waits for all replicas. The Sentinels announce a promotion after about a second. */
+    private static final long PATIENCE_MILLIS = 1500;
+    /** The time that such a wait leaves for a query, or for a request to the new primary. */
+    private static final long RESERVE_MILLIS = 500;
+
+    /** The errors of WAIT and INFO, which follow a script that has run. A demoted primary responds with UNBLOCKED. */
+    private static final Pattern WAIT_ERROR = Pattern.compile("(?is)^UNBLOCKED|^ERR WAIT|['`](wait|info)['`]");
 
     /** The state of one primary. Renewals have their own permits, so that they never wait for a caller. */
-    private record Primary(OnlineReplicas replicas, int limit, Semaphore grants, Semaphore renewals) {
-        Primary(OnlineReplicas replicas, int limit) {
-            this(replicas, limit, new Semaphore(limit, true), new Semaphore(limit, true));
+    private record Primary(AutoWait auto, int limit, Semaphore grants, Semaphore renewals) {
+        Primary(AutoWait auto, int limit) {
+            this(auto, limit, new Semaphore(limit, true), new Semaphore(limit, true));
         }
     }
 
     private final int replicas;
+    private final RedisConnector connector;
     private final TimeSource time;
     private final Mutex mutex = new Mutex();
     /** Guarded by the mutex. A primary is forgotten with its connector. */
     private final Map<NodeConnector, Primary> primaries = new WeakHashMap<>();
 
     /** @param replicas the number of replicas that must acknowledge, or {@link #AUTO} */
-    public ReplicaWait(int replicas, TimeSource time) {
+    public ReplicaWait(int replicas, RedisConnector connector, TimeSource time) {
         this.replicas = replicas;
+        this.connector = connector;
         this.time = time;
     }
 
     /** Returns a runner on the connector whose scripts wait for the replicas. */
-    public ScriptRunner on(RedisConnector connector) {
+    public ScriptRunner runner() {
         if (replicas == 0) {
             return connector;
         }
         NodeScripts scripts = new NodeScripts(this, time);
-        return connector instanceof RoutedConnector routed
-                ? routed.with(scripts)
-                : scripts.on((NodeConnector) connector);
+        Router router = router();
+        return router == null ? scripts.on((NodeConnector) connector) : new ScriptRouter(router, scripts, time);
+    }
+
+    private @Nullable Router router() {
+        return connector instanceof RoutedConnector routed ? routed.router() : null;
     }
 
     /**
@@ -94,7 +105,7 @@ public final class ReplicaWait {
      */
     public void probed(NodeConnector node, Map<String, String> info, long sentAt) {
         if (replicas == AUTO) {
-            primary(node).replicas.update(info, sentAt);
+            primary(node).auto.replicas().update(info, sentAt);
         }
     }
 
@@ -104,19 +115,16 @@ public final class ReplicaWait {
         return mutex.get(() -> {
             Primary known = primaries.get(node);
             if (known == null || known.limit != limit) {
-                known = new Primary(known == null ? new OnlineReplicas(node.toString(), time) : known.replicas, limit);
+                known = new Primary(known == null ? new AutoWait(node.toString(), router(), time) : known.auto, limit);
                 primaries.put(node, known);
             }
             return known;
         });
     }
 
-    /** Returns the number of replicas that must acknowledge a script on this primary now. */
-    int required(NodeConnector node, RedisScript script, long deadline) throws BackendException, InterruptedException {
-        if (replicas != AUTO) {
-            return replicas;
-        }
-        return primary(node).replicas.exist(node, script.hasPriority(), deadline) ? 1 : 0;
+    /** Returns the number of replicas that a script on this primary waits for now. */
+    int awaited(NodeConnector node, RedisScript script, long deadline) throws BackendException, InterruptedException {
+        return replicas == AUTO ? primary(node).auto.awaited(node, script, deadline) : replicas;
     }
 
     /** Sends the commands that run a script, and returns their responses once enough replicas have the writes. */
@@ -130,48 +138,74 @@ public final class ReplicaWait {
                     node.toString(), "other requests waited for replicas until the deadline" + remedy(primary), null);
         }
         try {
-            // The previous holder of the permit may have found that the replica is gone.
-            return exchange(node, script, commands, required(node, script, deadline), deadline);
-        } catch (BackendException e) {
-            if (e.kind() == Kind.UNCLEAR) {
-                primary.replicas.invalidate();
-            }
-            throw e;
+
+            return exchange(node, primary, script, commands, deadline);
         } finally {
             permits.release();
         }
     }
 
     private List<?> exchange(
-            NodeConnector node, RedisScript script, List<byte[][]> commands, int required, long deadline)
+            NodeConnector node, Primary primary, RedisScript script, List<byte[][]> commands, long deadline)
             throws BackendException, InterruptedException {
-        // Half of the time, so that the response to WAIT arrives before the deadline. Zero would mean no limit.
-        long millis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(deadline - time.nanoTime()) / 2);
+        // The previous holder of the permit may have found that a replica is gone.
+        int awaited = awaited(node, script, deadline);
+        long sentAt = time.nanoTime();
         List<byte[][]> all = new ArrayList<>(commands);
-        all.add(command("WAIT", Integer.toString(required), Long.toString(millis)));
-        List<?> responses;
+        // In a rolling restart, the failover can follow a replica's return sooner than the next probe.
+        boolean readsReplicas = replicas == AUTO && primary.auto.replicas().isOutdated();
+        if (readsReplicas) {
+            all.add(OnlineReplicas.query());
+        }
+        all.addAll(waits(script, awaited, TimeUnit.NANOSECONDS.toMillis(deadline - sentAt)));
+        List<?> responses = send(node, script, all, deadline);
+        if (readsReplicas) {
+            primary.auto.replicas().received(responses.get(commands.size()), sentAt);
+        }
+        int acknowledged = Queries.integer(responses.get(all.size() - 1));
+        if (acknowledged >= awaited
+                || (replicas == AUTO && primary.auto.accepts(node, script, acknowledged, deadline))) {
+            return responses.subList(0, commands.size());
+        }
+        throw new BackendException(
+                Kind.UNCLEAR,
+                "Only " + acknowledged + " of " + (replicas == AUTO ? 1 : replicas) + " required replicas acknowledged "
+                        + script + " on " + node + " in time" + remedy(primary),
+                null);
+    }
+
+    /** Returns the WAIT commands for a request that has this much time left. The last response counts. */
+    private List<byte[][]> waits(RedisScript script, int awaited, long millis) {
+        // Half of the time, so that the response arrives before the deadline. Zero would mean no limit.
+        long half = Math.max(1, millis / 2);
+        if (replicas != AUTO || script.hasPriority()) {
+            return List.<byte[][]>of(waitFor(awaited, half));
+        }
+        byte[][] forAll = waitFor(awaited, Math.min(PATIENCE_MILLIS, Math.max(half, millis - RESERVE_MILLIS)));
+        return half > PATIENCE_MILLIS
+                ? List.of(forAll, waitFor(Math.min(1, awaited), half - PATIENCE_MILLIS))
+                : List.<byte[][]>of(forAll);
+    }
+
+    private static byte[][] waitFor(int replicas, long millis) {
+        return command("WAIT", Integer.toString(replicas), Long.toString(millis));
+    }
+
+    private static List<?> send(NodeConnector node, RedisScript script, List<byte[][]> commands, long deadline)
+            throws BackendException, InterruptedException {
         try {
-            responses = node.exchangeBlocking(script.toString(), all, script.hasPriority(), deadline);
+            return node.exchangeBlocking(script.toString(), commands, script.hasPriority(), deadline);
         } catch (BackendException e) {
             if (WAIT_ERROR.matcher(RedisErrors.errorResponse(e)).find()) {
                 throw new BackendException(Kind.UNCLEAR, String.valueOf(e.getMessage()), e);
             }
             throw e;
         }
-        int acknowledged = Queries.integer(responses.get(commands.size()));
-        if (acknowledged < required) {
-            throw new BackendException(
-                    Kind.UNCLEAR,
-                    "Only " + acknowledged + " of " + required + " required replicas acknowledged " + script + " on "
-                            + node + " in time" + remedy(primary(node)),
-                    null);
-        }
-        return responses.subList(0, commands.size());
     }
 
     private String remedy(Primary primary) {
         return replicas == AUTO
-                ? "; locking resumes when a replica responds or all have disconnected: check " + primary.replicas
+                ? "; locking resumes when a replica responds or all have disconnected: check " + primary.auto.replicas()
                 : "; check the replicas, or lower wait-replicas";
     }
 }

@@ -41,7 +41,7 @@ public final class RoutedConnector implements RedisConnector {
         this.topology = topology;
         this.time = time;
         router = new Router(discovery, address -> connect(nodes, address, discovery), time, new Changes());
-        scripts = with(new NodeScripts(new ReplicaWait(0, time), time));
+        scripts = new ScriptRouter(router, new NodeScripts(new ReplicaWait(0, this, time), time), time);
         subscriptions = new RoutedSubscriptions(router, time, operationTimeout);
     }
 
@@ -122,9 +122,8 @@ public final class RoutedConnector implements RedisConnector {
         }
     }
 
-    /** Returns a runner that uses this connector's routes. */
-    ScriptRouter with(NodeScripts nodeScripts) {
-        return new ScriptRouter(router, nodeScripts, time);
+    Router router() {
+        return router;
     }
 
     @Override

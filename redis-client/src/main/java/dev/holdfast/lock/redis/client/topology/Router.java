@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps the routes current, and a connector to each primary. This class is thread-safe. */
 final class Router {
@@ -114,6 +115,25 @@ final class Router {
     boolean isPrimary(InetSocketAddress server) {
         discovery.beforeRequest();
         return routes.isPrimary(server);
+    }
+
+    /** Returns whether a connector leads to a primary that is {@linkplain Discovery#isConfirmed confirmed}. */
+    boolean isConfirmed(NodeConnector node, long deadline) throws InterruptedException {
+        InetSocketAddress primary = primaryAt(node);
+        return primary != null && discovery.isConfirmed(primary, deadline);
+    }
+
+    /** Returns whether a connector leads to a primary whose failover has begun or ended. */
+    boolean isBeingReplaced(NodeConnector node, long deadline) throws InterruptedException {
+        InetSocketAddress primary = primaryAt(node);
+        return primary == null || discovery.isBeingReplaced(primary, deadline);
+    }
+
+    private @Nullable InetSocketAddress primaryAt(NodeConnector node) {
+        return routes.primaries().stream()
+                .filter(primary -> nodes.isInUse(primary, node))
+                .findAny()
+                .orElse(null);
     }
 
     private void update(Routes found) {

@@ -20,6 +20,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -131,6 +133,49 @@ final class SentinelDiscovery implements Discovery {
     @Override
     public void refresh(boolean afterFailure) {
         all().forEach(Sentinel::refresh);
+    }
+
+    /** Counts IDs, because a Sentinel can have two addresses. A Sentinel that tells its ID also tells its peers. */
+    @Override
+    public boolean isConfirmed(InetSocketAddress server, long deadline) throws InterruptedException {
+        return survey(views -> {
+                    List<SentinelView> confirming = views.stream()
+                            .filter(view ->
+                                    view.primary().equals(server) && !view.id().isEmpty())
+                            .toList();
+                    int voters = confirming.stream()
+                            .mapToInt(view -> view.ids().size())
+                            .max()
+                            .orElse(0);
+                    return confirming.stream().map(SentinelView::id).distinct().count() > voters / 2;
+                })
+                .sufficesBy(deadline);
+    }
+
+    /** Only the leader knows of a failover at first, and it reports the failover before it promotes a replica. */
+    @Override
+    public boolean isBeingReplaced(InetSocketAddress server, long deadline) throws InterruptedException {
+        List<SentinelView> known = mutex.get(() -> sentinels.values().stream()
+                .filter(each -> each.responding)
+                .flatMap(each -> Stream.ofNullable(each.view))
+                .toList());
+        long epoch = known.stream().mapToLong(SentinelView::epoch).max().orElse(0);
+        Predicate<SentinelView> replaces = view -> server.equals(view.outgoing())
+                || (view.epoch() > epoch && !view.primary().equals(server));
+        return known.stream().anyMatch(replaces)
+                || survey(views -> views.stream().anyMatch(replaces)).sufficesBy(deadline);
+    }
+
+    /** Asks the Sentinels of this deployment. Their views are not recorded, because they could overtake earlier ones. */
+    private Survey<SentinelView> survey(Predicate<List<SentinelView>> suffice) {
+        Map<InetSocketAddress, Sentinel> own = mutex.get(() -> sentinels.values().stream()
+                .filter(each -> each.view != null)
+                .collect(Collectors.toMap(each -> each.address, each -> each)));
+        return new Survey<>(
+                time,
+                own.keySet(),
+                address -> Objects.requireNonNull(own.get(address)).read(),
+                suffice);
     }
 
     @Override
@@ -358,7 +403,7 @@ final class SentinelDiscovery implements Discovery {
         private void query() throws BackendException, InterruptedException {
             SentinelView response;
             try {
-                response = reader().read(time.nanoTime() + operationTimeout);
+                response = read();
             } catch (BackendException | RuntimeException e) {
                 mutex.run(this::miss);
                 throw e;
@@ -366,13 +411,13 @@ final class SentinelDiscovery implements Discovery {
             warn(mutex.get(() -> received(this, response)));
         }
 
-        private SentinelReader reader() throws BackendException {
+        SentinelView read() throws BackendException, InterruptedException {
             SentinelReader existing = reader;
             if (existing == null) {
                 existing = new SentinelReader(nodes.get(address), toString(), masterName, time);
                 reader = existing;
             }
-            return existing;
+            return existing.read(time.nanoTime() + operationTimeout);
         }
 
         @Override

@@ -33,7 +33,8 @@ final class SentinelReader {
         this.name = name;
         this.masterName = masterName;
         this.time = time;
-        // In this order the address is never older than the epoch. The address in the first response is of no use: the
+        // In this order the address is never older than the epoch. The address in the first response may be outdated:
+        // the
         // leader of a failover keeps the old one there until all replicas are reconfigured.
         commands = List.of(
                 command("SENTINEL", "MASTER", masterName),
@@ -62,10 +63,17 @@ final class SentinelReader {
         }
         return new SentinelView(
                 InetSocketAddress.createUnresolved(text(primary.get(0)), integer(primary.get(1))),
+                outgoing(responses.get(0)),
                 Long.parseLong(field(responses.get(0), "config-epoch")),
                 responses.size() > 3 ? text(responses.get(3)) : "",
                 peers,
                 time.nanoTime());
+    }
+
+    private static @Nullable InetSocketAddress outgoing(@Nullable Object master) {
+        return field(master, "flags").contains("failover_in_progress")
+                ? InetSocketAddress.createUnresolved(field(master, "ip"), integer(field(master, "port")))
+                : null;
     }
 
     private List<?> exchange(long deadline) throws BackendException, InterruptedException {

@@ -1,0 +1,95 @@
+package dev.holdfast.lock.redis.client.topology;
+
+import dev.holdfast.lock.redis.client.NodeConnector;
+import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.BackendException.Kind;
+import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rules of {@code wait-replicas=auto} for one primary. This class is thread-safe.
+ *
+ * <p><b>A grant waits for all responsive replicas</b>, because any of them may be promoted. In a planned failover, the
+ * others even keep acknowledging after the promotion. The grant does without a missing replica unless a Sentinel reports
+ * a failover. A client that cannot ask the Sentinels relies on the wait to outlast the failover.
+ *
+ * <p><b>A renewal waits for one replica.</b> If all are silent, either they have failed or the primary is cut off and
+ * will be replaced. The renewal counts only if a majority of the voters names the primary afterwards. The client is then
+ * on their side of any partition, and will learn of a failover.
+ */
+final class AutoWait {
+    /** How long renewals need no replica after the voters were asked. Each batch would otherwise wait in vain. */
+    private static final long CONFIRMATION = Duration.ofSeconds(5).toNanos();
+    /** How long a silent Sentinel may delay a grant that has already waited for a replica. */
+    private static final long SENTINEL_WAIT = Duration.ofMillis(250).toNanos();
+
+    private final OnlineReplicas replicas;
+    private final @Nullable Router router;
+    private final TimeSource time;
+    private volatile long confirmedUntil;
+
+    /** @param router null for a deployment with one address */
+    AutoWait(String primary, @Nullable Router router, TimeSource time) {
+        this.router = router;
+        this.time = time;
+        replicas = new OnlineReplicas(primary, time);
+        confirmedUntil = time.nanoTime();
+    }
+
+    OnlineReplicas replicas() {
+        return replicas;
+    }
+
+    /** Returns the number of replicas that a script waits for. Only renewals have priority. */
+    int awaited(NodeConnector node, RedisScript script, long deadline) throws BackendException, InterruptedException {
+        if (!script.hasPriority()) {
+            return replicas.awaited(node, false, deadline);
+        }
+        return Deadlines.hasPassed(time, confirmedUntil) ? Math.min(1, replicas.awaited(node, true, deadline)) : 0;
+    }
+
+    /**
+     * Returns whether a script counts although fewer replicas acknowledged it than it waited for.
+     *
+     * @throws BackendException with kind UNCLEAR if the primary is being replaced
+     */
+    boolean accepts(NodeConnector node, RedisScript script, int acknowledged, long deadline)
+            throws BackendException, InterruptedException {
+        if (acknowledged == 0 && hasReplicas(node, script, deadline)) {
+            return script.hasPriority() && confirm(node, deadline);
+        }
+        // A promotion that explains the missing replica has begun before this query, so the query reveals it.
+        long limit = Deadlines.earlier(deadline, time.nanoTime() + SENTINEL_WAIT);
+        if (router != null && router.isBeingReplaced(node, limit)) {
+            throw new BackendException(
+                    Kind.UNCLEAR,
+                    "A replica did not acknowledge " + script + " during the failover of " + node
+                            + "; locking resumes on the new primary",
+                    null);
+        }
+        replicas.lowerTo(acknowledged);
+        return true;
+    }
+
+    private boolean hasReplicas(NodeConnector node, RedisScript script, long deadline) throws InterruptedException {
+        try {
+            return replicas.exist(node, script.hasPriority(), deadline);
+        } catch (BackendException e) {
+            // The script has run, so the caller must not take this failure for a request without effect.
+            return true;
+        }
+    }
+
+    private boolean confirm(NodeConnector node, long deadline) throws InterruptedException {
+        long askedAt = time.nanoTime();
+        // The rest of the time is for the remaining renewals of the batch.
+        if (router == null || !router.isConfirmed(node, askedAt + (deadline - askedAt) / 2)) {
+            return false;
+        }
+        confirmedUntil = askedAt + CONFIRMATION;
+        return true;
+    }
+}
