@@ -60,7 +60,7 @@ class RedisMaintenanceIT {
             replica.kill();
             awaitMoreJobs();
             replica.restart();
-            Wait.until("both replicas are online", () -> primary.info("slave1").matches(".*online,offset=[1-9].*"));
+            deployment.awaitAcknowledgement(primary);
             // The clients' readings of the replicas must age.
             Wait.pass(Duration.ofSeconds(1));
             awaitMoreJobs();

@@ -164,6 +164,7 @@ class RedisReplicaWaitIT {
     @Test
     void aReplicaThatLeavesFailsNoCallAndIsAwaitedAgainWhenItReturns() throws Exception {
         LockClient client = clients.open(primary.uri() + AUTO + "&operation-timeout=4s");
+        client.acquire(X).close();
         try (LoggedWarnings warnings = new LoggedWarnings()) {
             detach();
             for (int i = 0; i < 20; i++) {

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * Replicated Redis servers in one container; each primary has a replica as its partner. Failure detection is slow except during
@@ -218,11 +219,13 @@ public abstract sealed class RedisDeployment implements AutoCloseable permits Re
                         && Long.parseLong(partnerOf(primary).info("master_repl_offset")) >= offset);
     }
 
-    /** Waits until the primary's replica has acknowledged a write, before which a client takes it for still loading. */
+    /** Waits until the primary's replicas have acknowledged a write, before which a client takes them for still loading. */
     public final void awaitAcknowledgement(RedisProcess primary) throws Exception {
+        int replicas = servers.size() / primaries().size() - 1;
         Wait.until(
-                "the replica of " + primary + " has acknowledged a write",
-                () -> primary.info("slave0").matches(".*state=online,offset=[1-9].*"));
+                "the replicas of " + primary + " have acknowledged a write",
+                () -> IntStream.range(0, replicas)
+                        .allMatch(i -> primary.info("slave" + i).matches(".*state=online,offset=[1-9].*")));
     }
 
     @Override
