@@ -8,6 +8,9 @@ public final class Log {
     /** The logger. Callers use it directly, so that log records name the calling class as their source. */
     public static final System.Logger LOGGER = open("dev.holdfast.lock");
 
+    /** The logger for waits, grants, renewals and releases. */
+    public static final System.Logger ACTIVITY = open("dev.holdfast.lock.activity");
+
     private Log() {}
 
     /** JDK 17 has no loggers if the locale cannot encode the working directory. Locks must work there too. */

@@ -16,6 +16,7 @@ import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import dev.holdfast.lock.internal.engine.request.RetryPolicy;
 import dev.holdfast.lock.internal.engine.semaphore.PermitOperation;
+import dev.holdfast.lock.internal.engine.state.ActivityLog;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.ViewHolds;
@@ -59,6 +60,7 @@ public final class AcquireCall {
 
     private @Nullable Lease lease;
     private boolean done;
+    private boolean loggedWait;
 
     /** Starts the wait, without blocking. The call must be {@linkplain #finish finished}. */
     public AcquireCall(LockEngine engine, RequestSpec request, long waitNanos, Style style) {
@@ -122,6 +124,21 @@ public final class AcquireCall {
     }
 
     public @Nullable Pause step() throws InterruptedException {
+        Pause pause = advance();
+        // A wait in the server's queue has no pause.
+        if (!loggedWait && isReported() && (pause != null || next() == Step.SERVER_QUEUE)) {
+            loggedWait = true;
+            ActivityLog.waiting(request);
+        }
+        return pause;
+    }
+
+    /** Returns whether this call reports its outcome. A group does that for its rounds, on the caller's thread. */
+    private boolean isReported() {
+        return style != Style.BACKGROUND && style != Style.GROUP_ROUND;
+    }
+
+    private @Nullable Pause advance() throws InterruptedException {
         if (operation == null) {
             return begin();
         }
@@ -202,6 +219,9 @@ public final class AcquireCall {
         }
         lease = granted;
         done = true;
+        if (isReported()) {
+            handle.logGrant(startedAt);
+        }
     }
 
     public @Nullable Lease lease() {
@@ -223,8 +243,10 @@ public final class AcquireCall {
                 operation.end();
             }
             // An invalid request never starts, so it has no events.
-            if (lease == null && !(failure instanceof IllegalArgumentException) && style != Style.GROUP_ROUND) {
-                events.failed(classify(failure));
+            if (lease == null && !(failure instanceof IllegalArgumentException) && isReported()) {
+                LockListener.Failure reason = classify(failure);
+                events.failed(reason);
+                ActivityLog.failed(request, config.time().nanoTime() - startedAt, reason);
             }
             if (failure != null) {
                 EngineErrors.throwIfVersionConflict("Cannot acquire lock " + Names.quoted(request.name()), failure);

@@ -6,6 +6,7 @@ import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.engine.state.ActivityLog;
 import dev.holdfast.lock.internal.engine.state.Admission;
 import dev.holdfast.lock.internal.engine.state.WaitQueue;
 import dev.holdfast.lock.internal.engine.state.Waiter;
@@ -25,6 +26,7 @@ final class RecoveryClasses {
             LockSupport.class,
             System.Logger.Level.class,
             Log.class,
+            ActivityLog.class,
             Durations.class,
             Deadlines.class,
             BackendException.Kind.class,

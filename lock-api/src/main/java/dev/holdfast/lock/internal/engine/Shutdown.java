@@ -8,6 +8,7 @@ import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
+import dev.holdfast.lock.internal.engine.state.ActivityLog;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.task.Waits;
@@ -196,6 +197,7 @@ final class Shutdown {
                 ? ""
                 : ". Code under " + BulkRelease.describe(ended) + " is still running and no longer protected;"
                         + " stop it earlier or raise close-timeout";
+        others.forEach(lock -> ActivityLog.releasing(lock, time));
         ended.addAll(others);
         if (!ended.isEmpty()) {
             // A broken log handler must not keep the listeners from being called.

@@ -45,6 +45,7 @@ final class GroupRound {
      * @return whether all locks were acquired
      */
     boolean acquireInto(List<Lease> leases, long deadline) throws InterruptedException {
+        long startedAt = time.nanoTime();
         for (RequestSpec request : requests) {
             // A request without a wait would overtake this client's waiters.
             if (engine.client().table().hasLocalConflict(request.name(), request.shared())) {
@@ -63,6 +64,7 @@ final class GroupRound {
                 return false;
             }
             leases.add(lease.get());
+            engine.handleOf(lease.get()).logGrant(startedAt);
         }
         return taken == requests.size();
     }

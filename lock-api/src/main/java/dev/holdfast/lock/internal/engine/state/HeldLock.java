@@ -82,6 +82,9 @@ public final class HeldLock extends Repairable {
     private volatile @Nullable Long stopAt;
     private volatile boolean rejectedByResource;
 
+    /** Whether the {@link ActivityLog} covers this hold. It leaves out the engine's own locks. */
+    volatile boolean logged;
+
     // Maintained by the RenewalSchedule.
     int scheduleIndex = RenewalSchedule.NOT_SCHEDULED;
     long dueAt;
@@ -338,6 +341,14 @@ public final class HeldLock extends Repairable {
 
     /** Removes a handle. Returns true if that ended the hold, in which case the caller must free the lock. */
     boolean removeHandle(LeaseHandle handle) {
+        boolean ended = removeAndEndIfLast(handle);
+        if (ended) {
+            ActivityLog.releasing(this, time);
+        }
+        return ended;
+    }
+
+    private boolean removeAndEndIfLast(LeaseHandle handle) {
         mutex.lock();
         try {
             // Reentrant leases are usually released newest first, and there can be thousands.
@@ -400,6 +411,10 @@ public final class HeldLock extends Repairable {
                 && settleDelivery(Delivery.WITHHELD);
     }
 
+    boolean wasDelivered() {
+        return delivery.get() == Delivery.DELIVERED;
+    }
+
     /** Cancels the minimum hold time, unless the handle only reentered a lock that another lease holds. */
     void withholdIfOnly(LeaseHandle handle) {
         mutex.lock();
@@ -414,7 +429,7 @@ public final class HeldLock extends Repairable {
 
     private boolean settleDelivery(Delivery proposed) {
         delivery.compareAndSet(Delivery.PENDING, proposed);
-        return delivery.get() == Delivery.DELIVERED;
+        return wasDelivered();
     }
 
     /**

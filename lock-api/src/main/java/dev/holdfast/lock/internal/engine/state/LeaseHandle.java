@@ -63,6 +63,13 @@ public final class LeaseHandle implements LeaseSource {
         return nested;
     }
 
+    /** Logs the grant to a call that began at this instant. Reentering a lock is no grant. */
+    public void logGrant(long startedAt) {
+        if (!reentry) {
+            ActivityLog.acquired(lock, startedAt);
+        }
+    }
+
     /** Returns the lock name. */
     @Override
     public String name() {

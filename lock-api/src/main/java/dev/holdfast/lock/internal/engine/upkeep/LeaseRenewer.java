@@ -4,6 +4,7 @@ import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.internal.BoundedExecutor;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
+import dev.holdfast.lock.internal.engine.state.ActivityLog;
 import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.state.LeaseValidity;
 import dev.holdfast.lock.internal.engine.state.RenewalSchedule;
@@ -249,6 +250,7 @@ public final class LeaseRenewer implements MaintenanceLoop.Job {
             if (lock.isHeld()) {
                 if (lock.validity().needsRenewal()) {
                     lock.events().renewed();
+                    ActivityLog.renewed(lock, now - sentAt);
                 }
                 start(lock, held.confirmedAt());
             }
