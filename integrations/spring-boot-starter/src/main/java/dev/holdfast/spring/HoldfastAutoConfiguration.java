@@ -6,6 +6,7 @@ import dev.holdfast.lock.Require;
 import dev.holdfast.lock.micrometer.LockMetrics;
 import dev.holdfast.spring.internal.connection.ApplicationConnections;
 import dev.holdfast.spring.internal.connection.HoldfastProperties;
+import dev.holdfast.spring.internal.lifecycle.HealthEnabled;
 import dev.holdfast.spring.internal.lifecycle.LockClientStartup;
 import dev.holdfast.spring.internal.lifecycle.LockHealth;
 import dev.holdfast.spring.internal.lifecycle.ShutdownOrder;
@@ -21,10 +22,10 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.sql.init.dependency.DependsOnDatabaseInitialization;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
@@ -99,7 +100,7 @@ public final class HoldfastAutoConfiguration {
     /** The health indicator for Spring Boot 3. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
-    @ConditionalOnProperty(name = "management.health.holdfast.enabled", matchIfMissing = true)
+    @Conditional(HealthEnabled.class)
     static final class Boot3Health {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
@@ -118,7 +119,7 @@ public final class HoldfastAutoConfiguration {
     /** The health indicator for Spring Boot 4. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
-    @ConditionalOnProperty(name = "management.health.holdfast.enabled", matchIfMissing = true)
+    @Conditional(HealthEnabled.class)
     static final class Boot4Health {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
