@@ -29,7 +29,8 @@ import java.lang.annotation.Target;
  * a property, such as {@code holdfast.uri=redis://localhost:6379}. Tests can use {@code holdfast.uri=memory:}. As with
  * {@code @Transactional}, calls on {@code this} bypass the annotation.
  *
- * <p><b>A scheduled job.</b> With {@code @EnableScheduling}, this job runs on one instance per tick:
+ * <p><b>A scheduled job.</b> With {@code @EnableScheduling}, and a {@code spring.task.scheduling.pool.size} that gives
+ * each job a thread, this job runs on one instance per tick:
  *
  * <pre>{@code
  * @Scheduled(cron = "0 0 * * * *", zone = "UTC")

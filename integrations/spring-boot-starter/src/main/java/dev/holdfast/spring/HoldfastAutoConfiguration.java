@@ -9,8 +9,10 @@ import dev.holdfast.spring.internal.connection.HoldfastProperties;
 import dev.holdfast.spring.internal.lifecycle.HealthEnabled;
 import dev.holdfast.spring.internal.lifecycle.LockClientStartup;
 import dev.holdfast.spring.internal.lifecycle.LockHealth;
+import dev.holdfast.spring.internal.lifecycle.SchedulerCheck;
 import dev.holdfast.spring.internal.lifecycle.ShutdownOrder;
 import dev.holdfast.spring.internal.lifecycle.UnknownProperties;
+import dev.holdfast.spring.internal.method.LockedMethods;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.List;
@@ -70,6 +72,13 @@ public final class HoldfastAutoConfiguration {
     @Bean
     ShutdownOrder holdfastShutdownOrder(ConfigurableListableBeanFactory beans) {
         return new ShutdownOrder(beans);
+    }
+
+    /** Needs Spring Boot 3.2. Earlier versions would also drop their scheduler for a {@code SchedulingConfigurer}. */
+    @Bean
+    @ConditionalOnClass(name = "org.springframework.scheduling.config.TaskSchedulerRouter")
+    SchedulerCheck holdfastSchedulerCheck(LockedMethods methods, ListableBeanFactory beans) {
+        return new SchedulerCheck(methods, beans);
     }
 
     /** Micrometer metrics. */

@@ -136,6 +136,10 @@ public final class LockedMethod {
         return settings.skipIfBusy();
     }
 
+    boolean hasHoldAtLeast() {
+        return settings.locks().stream().anyMatch(lock -> lock.holdAtLeast().isPresent());
+    }
+
     public boolean isFenced() {
         return settings.fenced();
     }

@@ -7,8 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -108,6 +110,14 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
 
     public LockedMethod get(MethodInvocation call) {
         return get(call.getMethod(), AopUtils.getTargetClass(Objects.requireNonNull(call.getThis())));
+    }
+
+    /** Returns the qualified names of the methods that set {@code holdAtLeast}. */
+    public Set<String> namesWithHoldAtLeast() {
+        return methods.values().stream()
+                .filter(LockedMethod::hasHoldAtLeast)
+                .map(locked -> LockedMethod.describe(locked.method()))
+                .collect(Collectors.toSet());
     }
 
     public static LockConfigurationException refusal(Method method, String problem) {
