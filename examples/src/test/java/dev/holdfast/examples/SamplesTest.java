@@ -64,6 +64,7 @@ class SamplesTest {
             import org.bson.conversions.Bson;
             import io.etcd.jetcd.Client;
             import io.micrometer.core.instrument.Tags;
+            import io.micrometer.observation.*;
             import java.sql.Connection;
             import java.sql.SQLException;
             import java.time.Duration;

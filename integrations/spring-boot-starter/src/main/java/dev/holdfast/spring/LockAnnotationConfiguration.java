@@ -2,7 +2,10 @@ package dev.holdfast.spring;
 
 import dev.holdfast.spring.internal.advice.LockInterceptor;
 import dev.holdfast.spring.internal.advice.ReactiveAdvisors;
+import dev.holdfast.spring.internal.blocking.AcquisitionObserver;
 import dev.holdfast.spring.internal.blocking.BlockingLocking;
+import dev.holdfast.spring.internal.blocking.MicrometerObserver;
+import dev.holdfast.spring.internal.connection.HoldfastProperties;
 import dev.holdfast.spring.internal.fence.FencedMethods;
 import dev.holdfast.spring.internal.method.LockAnnotations;
 import dev.holdfast.spring.internal.method.LockedMethods;
@@ -13,6 +16,7 @@ import org.springframework.aop.config.AopConfigUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcherPointcut;
 import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -34,7 +38,11 @@ import org.springframework.core.type.AnnotationMetadata;
 final class LockAnnotationConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Advisor holdfastLockAdvisor(LockedMethods methods, FencedMethods fences, ListableBeanFactory beans) {
+    static Advisor holdfastLockAdvisor(
+            LockedMethods methods,
+            FencedMethods fences,
+            ObjectProvider<AcquisitionObserver> observer,
+            ListableBeanFactory beans) {
         StaticMethodMatcherPointcut pointcut = new StaticMethodMatcherPointcut() {
             @Override
             public boolean matches(Method method, Class<?> targetClass) {
@@ -42,10 +50,18 @@ final class LockAnnotationConfiguration {
             }
         };
         pointcut.setClassFilter(type -> AnnotationUtils.isCandidateClass(type, DistributedLock.class));
-        DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(
-                pointcut, new LockInterceptor(methods, new BlockingLocking(beans, fences::guard)));
+        BlockingLocking blocking =
+                new BlockingLocking(beans, fences::guard, observer.getIfAvailable(() -> AcquisitionObserver.NONE));
+        DefaultPointcutAdvisor advisor = new DefaultPointcutAdvisor(pointcut, new LockInterceptor(methods, blocking));
         advisor.setOrder(LockedMethods.ADVISOR_ORDER);
         return advisor;
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    @ConditionalOnClass(name = "io.micrometer.observation.ObservationRegistry")
+    static MicrometerObserver holdfastAcquisitionObserver(Environment environment, ListableBeanFactory beans) {
+        return new MicrometerObserver(beans, new HoldfastProperties(environment).includesNamesInSpans());
     }
 
     @Bean

@@ -9,7 +9,7 @@
  *   <li>{@code lifecycle}: startup checks, health, and the order in which lock clients open and close.
  *   <li>{@code advice}: the interceptor, through which every annotated call enters.
  *   <li>{@code fence}: {@code fenced = true}. Only the configuration in this package refers to it.
- *   <li>{@code blocking} and {@code reactive}: the course of one call.
+ *   <li>{@code blocking} and {@code reactive}: the course of one call, and the span of a blocking acquisition.
  *   <li>{@code transaction}: the listener on Spring's transaction managers, {@code @Transactional}, and JPA.
  *   <li>{@code scope}: the locks that a thread's calls and transactions hold, and {@code CallGuard}, through which the
  *       fence joins a call.

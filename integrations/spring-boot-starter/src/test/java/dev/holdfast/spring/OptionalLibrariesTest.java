@@ -76,7 +76,7 @@ class OptionalLibrariesTest {
 
     @ParameterizedTest
     @CsvSource({
-        "Plain, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
+        "Plain, micrometer|spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
         "Reactive, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|kotlin",
         "InTransaction, spring-orm|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
         "InTransaction, hibernate"

@@ -36,6 +36,7 @@ class StartupLogTest {
                             "holdfast.require[0]=",
                             "holdfast.option.namespace=s3cret",
                             "holdfast.operationTimeout=3s",
+                            "holdfast.observations.include-names=true",
                             "holdfast.lease=1m",
                             "holdfast.label=shop",
                             "holdfast.colour=red")
@@ -54,6 +55,7 @@ class StartupLogTest {
                 .anyMatch(line -> line.startsWith("WARNING The property holdfast.colour is unknown"))
                 .anyMatch(line -> line.startsWith("WARNING The property holdfast.lease is unknown"))
                 .anyMatch(line -> line.startsWith("INFO") && line.contains("memory://logged"))
+                .noneMatch(line -> line.contains("property holdfast.observations"))
                 .noneMatch(line -> line.matches(".*(s3cret|holdfast\\.(token|options\\.close|require\\[)).*"));
     }
 }

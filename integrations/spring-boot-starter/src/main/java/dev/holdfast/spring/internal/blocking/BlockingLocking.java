@@ -3,6 +3,7 @@ package dev.holdfast.spring.internal.blocking;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.blocking.AcquisitionObserver.Span;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.CallGuard;
 import dev.holdfast.spring.internal.scope.LockScope;
@@ -25,15 +26,28 @@ import org.springframework.beans.factory.BeanFactory;
 public final class BlockingLocking {
     private final @Nullable CallerTransactions transactions;
     private final Function<LockedMethod, CallGuard> guards;
+    private final AcquisitionObserver observer;
 
     /** Takes a function that returns the guard for a new call, or throws to refuse the call. */
-    public BlockingLocking(BeanFactory beans, Function<LockedMethod, CallGuard> guards) {
+    public BlockingLocking(BeanFactory beans, Function<LockedMethod, CallGuard> guards, AcquisitionObserver observer) {
         transactions = OptionalLibraries.TRANSACTIONS ? new CallerTransactions(beans) : null;
         this.guards = guards;
+        this.observer = observer;
     }
 
     public @Nullable Object lock(LockedMethod method, MethodInvocation call) throws Throwable {
         List<LockRequest> requests = method.requests(Objects.requireNonNull(call.getThis()), call.getArguments());
+        Span span = observer.start(method, requests);
+        try {
+            return acquireAndRun(method, call, requests, span);
+        } catch (Throwable failure) {
+            span.failed(failure);
+            throw failure;
+        }
+    }
+
+    private @Nullable Object acquireAndRun(
+            LockedMethod method, MethodInvocation call, List<LockRequest> requests, Span span) throws Throwable {
         ThreadScopes thread = ThreadScopes.current();
         for (LockRequest request : requests) {
             method.requireNoUpgrade(request, ReactiveBinding.threadHoldsShared(method.client(), request.name()));
@@ -45,7 +59,7 @@ public final class BlockingLocking {
         long startedAtNanos = System.nanoTime();
         LockScope scope = ScopeAcquisition.acquire(method, requests, guard, call.getMethod());
         if (scope == null) {
-            return skip(method, requests);
+            return skip(method, requests, span);
         }
         try {
             Object result;
@@ -57,8 +71,10 @@ public final class BlockingLocking {
                     }
                 }
                 if (!guard.admit(scope, method.remainingWait(startedAtNanos))) {
-                    return skip(method, requests);
+                    return skip(method, requests, span);
                 }
+                // The span includes the guard's wait, and a handler that throws here leaves nothing locked.
+                span.acquired();
                 result = call.proceed();
                 guard.methodReturned();
                 if (result instanceof CompletionStage<?>) {
@@ -82,7 +98,8 @@ public final class BlockingLocking {
         }
     }
 
-    private static @Nullable Object skip(LockedMethod method, List<LockRequest> requests) {
+    private static @Nullable Object skip(LockedMethod method, List<LockRequest> requests, Span span) {
+        span.skipped();
         method.log().skipped(requests);
         return method.returns(Optional.class) ? Optional.empty() : null;
     }

@@ -62,6 +62,11 @@ public final class HoldfastProperties {
         };
     }
 
+    /** Returns whether spans show lock names. */
+    public boolean includesNamesInSpans() {
+        return binder.bind("holdfast.observations.include-names", Boolean.class).orElseGet(() -> false);
+    }
+
     private Optional<String> text(String name) {
         return Optional.ofNullable(binder.bind(name, String.class).orElse(null)).filter(text -> !text.isBlank());
     }

@@ -21,8 +21,9 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 public final class UnknownProperties {
     private static final String PREFIX = "holdfast.";
 
-    private static final Pattern KNOWN = Pattern.compile(
-            "uri|on[-.]?cancel|fence\\.(initialize[-.]?schema|loss[-.]?after[-.]?commit)|require(\\[\\d+])?|options[.\\[].+");
+    private static final Pattern KNOWN =
+            Pattern.compile("uri|on[-.]?cancel|fence\\.(initialize[-.]?schema|loss[-.]?after[-.]?commit)"
+                    + "|observations\\.include[-.]?names|require(\\[\\d+])?|options[.\\[].+");
 
     /** The environment variables that {@code holdfast run} passes to its program. */
     private static final Pattern SET_BY_RUN = Pattern.compile("holdfast\\.(name|lease|token)");
@@ -47,7 +48,8 @@ public final class UnknownProperties {
                                         .map(meant -> "Did you mean " + PREFIX + meant + "?")
                                         .orElse("The starter reads holdfast.uri, holdfast.require,"
                                                 + " holdfast.on-cancel, holdfast.fence.initialize-schema,"
-                                                + " holdfast.fence.loss-after-commit and"
+                                                + " holdfast.fence.loss-after-commit,"
+                                                + " holdfast.observations.include-names and"
                                                 + " holdfast.options.NAME")));
     }
 
