@@ -9,6 +9,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.cache.annotation.Cacheable;
@@ -16,8 +17,10 @@ import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.resilience.annotation.EnableResilientMethods;
 import org.springframework.resilience.annotation.Retryable;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 
-/** Tests the order of the lock, caching and retries that docs/spring-boot.md states. */
+/** Tests the order of the lock, caching, retries and {@code @Async} that docs/spring-boot.md states. */
 class AdviceOrderTest {
     private final ApplicationContextRunner application = new ApplicationContextRunner()
             .withUserConfiguration(LockAnnotationConfiguration.class)
@@ -34,7 +37,16 @@ class AdviceOrderTest {
     @EnableResilientMethods
     static class Retries {}
 
+    @EnableAsync
+    static class Asynchronous {}
+
     static class Service {
+        @Async
+        @DistributedLock(name = "x", waitUpTo = "0")
+        public CompletableFuture<Boolean> holdsLater() {
+            return CompletableFuture.completedFuture(CurrentLock.lease().isHeld());
+        }
+
         @Cacheable("prices")
         @DistributedLock(name = "x", waitUpTo = "0")
         public int price() {
@@ -69,6 +81,18 @@ class AdviceOrderTest {
             service.price();
             try (Lease busy = context.getBean(LockClient.class).acquire(LockRequest.of("x"))) {
                 assertThat(service.price()).isEqualTo(7);
+            }
+        });
+    }
+
+    @Test
+    void anAsyncMethodLocksOnTheExecutorsThread() {
+        application.withUserConfiguration(Asynchronous.class).run(context -> {
+            Service service = context.getBean(Service.class);
+            assertThat(service.holdsLater().join()).isTrue();
+            try (Lease busy = context.getBean(LockClient.class).acquire(LockRequest.of("x"))) {
+                CompletableFuture<Boolean> result = service.holdsLater();
+                assertThatThrownBy(result::join).hasCauseInstanceOf(LockTimeoutException.class);
             }
         });
     }

@@ -14,7 +14,8 @@ class RecipePagesTest {
         "spring-recipes.md, HourlyReport.java",
         "spring-recipes.md, OutboxLeader.java",
         "spring-recipes.md, ReactorLocks.java",
-        "spring-boot.md, CheckoutTest.java"
+        "spring-boot.md, CheckoutTest.java",
+        "spring-boot.md, TestRedis.java"
     })
     void thePageShowsTheTestedSource(String page, String file) throws IOException {
         String source = Files.readString(Path.of("src/test/java/dev/holdfast/spring/recipes", file));

@@ -6,6 +6,7 @@ import org.springframework.boot.Banner;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.io.DefaultResourceLoader;
@@ -17,7 +18,7 @@ import org.springframework.core.io.DefaultResourceLoader;
  * <p>The actuator's HTTP endpoints are absent, because the starter compiles against Boot 3's jar of the same name.
  */
 @Configuration(proxyBeanMethods = false)
-@EnableAutoConfiguration
+@EnableAutoConfiguration(exclude = DataRedisAutoConfiguration.class)
 public class Shop {
     public static final String BOOT3_ACTUATOR = "org.springframework.boot.actuate";
     public static final String REDIS_PROVIDER = "dev.holdfast.lock.redis";
