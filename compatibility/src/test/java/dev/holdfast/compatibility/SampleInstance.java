@@ -1,5 +1,6 @@
 package dev.holdfast.compatibility;
 
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -32,6 +33,10 @@ final class SampleInstance implements AutoCloseable {
 
     Matcher awaitLog(String regex) throws Exception {
         return run.awaitLog(regex);
+    }
+
+    String output() throws IOException {
+        return run.output();
     }
 
     /** Sells one unit, and returns the HTTP status. */
