@@ -3,6 +3,7 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend.Observed;
@@ -333,5 +334,27 @@ class LeaseEndTest extends VirtualTimeTestBase {
         assertThatThrownBy(() -> X.lease(s(-1))).hasMessageContainingAll("Omit", "renewed");
         assertThatThrownBy(() -> X.fixedLease(s(-1))).hasMessageContainingAll("Omit", "renewed");
         assertThatThrownBy(() -> X.maxHold(s(-1))).hasMessageContainingAll("Omit", "renewed");
+    }
+
+    @Test
+    void aHoldThatAStaleGrantDisplacesIsReleased() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            provider.acquire = (memory, attempt, deadline) -> {
+                AcquireResult grant = memory.acquire(attempt, deadline);
+                if (provider.acquires.get() == 1) {
+                    time.sleep(s(1));
+                }
+                return grant;
+            };
+            CompletableFuture<Lease> stalled = start(() -> client.acquire(X));
+            time.sleep(ms(500));
+            server.revoke("holdfast", "x");
+            Lease displaced = client.tryAcquire(X).orElseThrow();
+            join(stalled).close();
+            displaced.close();
+            time.sleep(s(1));
+            assertThat(server.isHeld("holdfast", "x")).isFalse();
+        });
     }
 }

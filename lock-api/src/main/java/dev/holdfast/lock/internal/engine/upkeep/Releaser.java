@@ -187,10 +187,8 @@ public final class Releaser implements HoldFinisher {
             return;
         }
         lock.events().released(ReleaseOutcome.UNKNOWN);
-        boolean mustRelease = goneFromServer
-                ? !revoked || lock.attempt().mayStillTakeEffect(time.nanoTime())
-                : !deferred.isKeptByLease(lock);
-        if (mustRelease) {
+        // A hold that seems revoked can still have the lock, if the grant that displaced it was the older one.
+        if (goneFromServer || !deferred.isKeptByLease(lock)) {
             cleanup.release(lock.attempt(), lock.hold());
         }
         table.leave(lock);
