@@ -383,4 +383,23 @@ class WaitingTest extends VirtualTimeTestBase {
             }
         }
     }
+
+    @Test
+    void aQueuedWaitersLateRequestDoesNotKeepTheLock() throws Exception {
+        timed(() -> {
+            Lease first = other().acquire(X);
+            LockClient client = plain(link, "fair", "true");
+            CompletableFuture<Boolean> granted =
+                    start(() -> client.tryAcquire(X.waitUpTo(s(2))).isPresent());
+            time.sleep(s(1));
+            link.delayNextRequest();
+            first.close();
+            assertThat(join(granted)).isFalse();
+            time.sleep(s(1));
+            link.deliver();
+            assertThat(server.isHeld("holdfast", "x")).isTrue();
+            time.sleep(s(1));
+            assertThat(server.isHeld("holdfast", "x")).isFalse();
+        });
+    }
 }

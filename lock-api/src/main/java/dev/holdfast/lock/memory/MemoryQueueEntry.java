@@ -5,12 +5,15 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** The client's handle for an entry in a wait queue of a {@link MemoryServer}. */
 final class MemoryQueueEntry implements AcquireResult.Place {
     private final MemoryBackend backend;
     private final MemoryLockTable.Waiter waiter;
     private final long operationTimeout;
+    /** The failure of a request that the end of a wait cut short. That request may still be granted. */
+    private @Nullable BackendException unreported;
 
     MemoryQueueEntry(MemoryBackend backend, MemoryLockTable.Waiter waiter, long operationTimeout) {
         this.backend = backend;
@@ -20,6 +23,7 @@ final class MemoryQueueEntry implements AcquireResult.Place {
 
     @Override
     public AcquireResult await(long deadline) throws BackendException, InterruptedException {
+        throwUnreported();
         TimeSource time = backend.time();
         CompletableFuture<Void> cancelled = new CompletableFuture<>();
         waiter.owner.onCancel(() -> cancelled.complete(null));
@@ -37,6 +41,7 @@ final class MemoryQueueEntry implements AcquireResult.Place {
             return backend.acquire(waiter.owner, Deadlines.earlier(notifiedAt + operationTimeout, deadline));
         } catch (BackendException e) {
             if (Deadlines.waitEndsAsBusy(time, e, deadline, notifiedAt, operationTimeout)) {
+                unreported = e;
                 return new AcquireResult.Queued(this);
             }
             throw e;
@@ -45,6 +50,14 @@ final class MemoryQueueEntry implements AcquireResult.Place {
 
     @Override
     public void leave(long deadline) throws BackendException, InterruptedException {
+        throwUnreported();
         backend.release(waiter.owner, deadline);
+    }
+
+    /** Makes the engine repeat or abandon the attempt. */
+    private void throwUnreported() throws BackendException {
+        if (unreported != null) {
+            throw unreported;
+        }
     }
 }
