@@ -25,6 +25,8 @@ final class PemFiles {
     private static final Pattern PKCS8 =
             Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
     private static final int MAX_FILE_BYTES = 10_000_000;
+    /** The three bytes of the mark in UTF-8. */
+    private static final String BYTE_ORDER_MARK = "\u00EF\u00BB\u00BF";
 
     private static final List<String> KEY_TYPES = List.of("RSA", "EC", "Ed25519");
 
@@ -102,8 +104,10 @@ final class PemFiles {
     }
 
     private static Certificate[] certificates(Pem pem) throws IOException {
+        // The factory misses a header behind a byte-order mark, which each part of a concatenated file can have.
+        String unmarked = pem.content().replace(BYTE_ORDER_MARK + "-----BEGIN", "-----BEGIN");
         // The file may contain the key too, which the factory would reject.
-        String content = PKCS8.matcher(pem.content()).replaceAll("");
+        String content = PKCS8.matcher(unmarked).replaceAll("");
         try {
             Certificate[] all = CertificateFactory.getInstance("X.509")
                     .generateCertificates(new ByteArrayInputStream(content.getBytes(StandardCharsets.ISO_8859_1)))

@@ -181,4 +181,20 @@ class TlsReloadTest {
             assertThat(greeting.join()).isEqualTo(7);
         }
     }
+
+    @Test
+    void filesCanBeginWithAByteOrderMark() throws Exception {
+        CertificateAuthority authority = CertificateAuthority.create(dir, "authority");
+        Identity identity = authority.issue("marked", "localhost");
+        for (Path file : List.of(authority.certificate(), identity.certificate(), identity.key())) {
+            Files.writeString(file, "\uFEFF" + Files.readString(file));
+        }
+        // A chain that was concatenated from such files has a mark before each certificate.
+        Files.writeString(identity.certificate(), Files.readString(authority.certificate()), APPEND);
+        Tls tls = tls(authority.certificate(), identity);
+        assertThat(clientSeenBy(tls, tls)).isEqualTo("CN=marked");
+        X509KeyManager keys = (X509KeyManager) tls.identity().getKeyManagers()[0];
+        assertThat(keys.getCertificateChain(keys.chooseClientAlias(new String[] {"EC"}, null, null)))
+                .hasSize(2);
+    }
 }
