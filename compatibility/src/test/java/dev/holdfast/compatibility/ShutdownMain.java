@@ -11,7 +11,7 @@ final class ShutdownMain {
     private ShutdownMain() {}
 
     public static void main(String[] arguments) throws InterruptedException {
-        LockClient locks = LockProviders.open("memory:?close-timeout=5m");
+        LockClient locks = LockProviders.open(arguments[0].equals("steps") ? "memory:" : "memory:?close-timeout=5m");
         Runtime.getRuntime().addShutdownHook(new Thread(locks::close));
         Lease lease = locks.acquire(LockRequest.of("job"));
         System.out.println("acquired");
@@ -39,6 +39,14 @@ final class ShutdownMain {
                         Thread.sleep(50);
                     }
                     System.out.println((worked ? "stopped while " : "skipped while ") + lease.state());
+                }
+            }
+            case "steps" -> {
+                try (lease) {
+                    while (lease.isHeld()) {
+                        Thread.sleep(4000);
+                    }
+                    System.out.println("stopped while " + lease.state());
                 }
             }
             default -> throw new IllegalArgumentException(arguments[0]);

@@ -14,13 +14,13 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** C2: after SIGTERM, the programs of {@link ShutdownMain} finish their work and exit long before the close timeout. */
+/** C2: after SIGTERM, the programs of {@link ShutdownMain} finish their work and then exit. */
 @Timeout(value = 3, unit = TimeUnit.MINUTES)
 @Execution(ExecutionMode.CONCURRENT)
 @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs Linux or macOS for SIGTERM")
 class ShutdownTest {
     @ParameterizedTest
-    @CsvSource({"write, wrote", "release, releasing", "loop, stopped while HELD"})
+    @CsvSource({"write, wrote", "release, releasing", "loop, stopped while HELD", "steps, stopped while HELD"})
     void workThatChecksItsLeaseFinishes(String program, String expected) throws Exception {
         Process child = Jvm.java()
                 .main(ShutdownMain.class, program)

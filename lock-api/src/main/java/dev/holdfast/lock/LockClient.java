@@ -536,7 +536,8 @@ public final class LockClient implements AutoCloseable {
      *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and a warning is
      *       logged. A body that still runs ends with {@link LeaseLostException}. A lease without a listener that another
      *       live thread has acquired stays held until its release or the close timeout, but its
-     *       {@link Lease#isHeld()} turns false after half of that timeout, and after at most 5 s.
+     *       {@link Lease#isHeld()} turns false after half of that timeout, and after at most 5 s. If the close timeout
+     *       is not set, it counts for that lease from the last {@code true}, which extends it by up to half.
      *   <li>The locks are released, and the client disconnects. The lock of a body that still runs, or whose
      *       {@linkplain LockRequest#holdAtLeast minimum hold time} has not passed, is left to expire if the backend can
      *       do that. A lock whose release fails becomes free when its lease expires. All futures are completed.

@@ -66,7 +66,10 @@ public final class LockOptions {
     public static final Option<Duration> OPERATION_TIMEOUT =
             Option.duration("operation-timeout", Duration.ofSeconds(2), Duration.ofMillis(10), Duration.ofMinutes(5));
 
-    /** How long {@link LockClient#close()} may take to wait for running bodies and release the held locks. */
+    /**
+     * How long {@link LockClient#close()} may take to wait for running bodies and release the held locks. Unless this
+     * option is set, the last step of a loop on {@link Lease#isHeld()} can extend it by up to half.
+     */
     public static final Option<Duration> CLOSE_TIMEOUT =
             Option.duration("close-timeout", Duration.ofSeconds(5), Duration.ZERO, Duration.ofMinutes(5));
 

@@ -432,4 +432,50 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                     .contains("\"x\"", '"' + Thread.currentThread().getName() + '"');
         });
     }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aStepThatBeganDuringClosingGetsTheWholeDefaultTimeout(boolean besideABody) throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            LockRequest y = LockRequest.of("y");
+            Lease bystander = client.acquire(besideABody ? y.awaitOnClose() : y);
+            Lease lease = client.acquire(X.lease(s(1)));
+            link.delay(ms(10));
+            CompletableFuture<Boolean> closing = startClosing(client);
+            time.sleep(ms(2400));
+            assertThat(lease.isHeld()).isTrue();
+            time.sleep(ms(2700));
+            assertThat(bystander.state()).isNotEqualTo(LeaseState.HELD);
+            time.sleep(ms(2200));
+            assertThat(lease.isHeld()).isFalse();
+            assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
+            join(closing);
+            assertThat(since(0)).isLessThan(ms(7400));
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "false, false, 1000, 6000",
+        "false, false, 2490, 7490",
+        "false, false, 2600, 5000",
+        "true, false, 2000, 5000",
+        "false, true, 2000, 5000"
+    })
+    void onlyTrueFromAPlainLeaseExtendsOnlyTheDefaultTimeout(
+            boolean explicit, boolean awaited, int askMillis, int endMillis) throws Exception {
+        timed(() -> {
+            LockClient client = explicit ? open("close-timeout", "5s") : open();
+            try (Lease lease = client.acquire(awaited ? X.awaitOnClose() : X)) {
+                link.delay(ms(10));
+                CompletableFuture<Boolean> closing = startClosing(client);
+                time.sleep(ms(askMillis));
+                assertThat(lease.isHeld()).isEqualTo(askMillis < 2500);
+                join(closing);
+                assertThat(since(0)).isBetween(ms(endMillis), ms(endMillis + 200));
+                assertThat(server.isHeld("holdfast", "x")).isEqualTo(awaited);
+            }
+        });
+    }
 }

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.engine;
 
 import dev.holdfast.lock.LeaseLoss;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.internal.JvmShutdown;
 import dev.holdfast.lock.internal.Log;
@@ -58,6 +59,9 @@ final class Shutdown {
     private final ClientState client;
     private final Releaser releaser;
     private final CleanupRetrier cleanup;
+    /** How far a loop's last step may extend the close timeout, in nanoseconds. An explicit timeout is never extended. */
+    private final long maxExtension;
+
     private final CompletableFuture<Void> finished = new CompletableFuture<>();
     private volatile long closingThreadId;
 
@@ -74,6 +78,9 @@ final class Shutdown {
         this.client = client;
         this.releaser = releaser;
         this.cleanup = cleanup;
+        boolean explicit =
+                config.options().option(LockOptions.CLOSE_TIMEOUT.name()).isPresent();
+        this.maxExtension = explicit ? 0 : config.closeTimeout() / 2;
     }
 
     /** Closes the engine. Only the first call has an effect. */
@@ -104,6 +111,12 @@ final class Shutdown {
                 reportAt = stopAt + REPORT_DELAY;
                 awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt - releaseTime());
             }
+            if (hasLastSteps()) {
+                endAndFree(lock -> !isInLastStep(lock));
+                awaitHolders(this::isInLastStep, timeoutAt + maxExtension);
+                deadline = Deadlines.later(
+                        deadline, Deadlines.earlier(time.nanoTime() + releaseTime(), timeoutAt + maxExtension));
+            }
             endAndFree(lock -> true);
             if (await(turnsEnded, deadline)) {
                 await(cleanup.finish(), deadline);
@@ -123,6 +136,15 @@ final class Shutdown {
         }
     }
 
+    private boolean hasLastSteps() {
+        return maxExtension > 0 && client.table().openLocks().stream().anyMatch(this::isInLastStep);
+    }
+
+    /** A step that {@code isHeld()} has allowed during closing gets as much time as one that began just before it. */
+    private boolean isInLastStep(HeldLock lock) {
+        return lock.beganStepWithin(config.closeTimeout()) && lock.isUsedByAnotherThread();
+    }
+
     /** Returns the part of the close timeout that is kept for releasing the open locks, in nanoseconds. */
     private long releaseTime() {
         return Math.min(client.table().openLocks().size() * TIME_PER_RELEASE, config.closeTimeout() / 2);
@@ -133,7 +155,8 @@ final class Shutdown {
         if (!finished.isDone()
                 && JvmShutdown.isInProgress()
                 && client.table().openLocks().stream().noneMatch(HeldLock::isUsedByCurrentThread)
-                && Waits.awaitUninterruptibly(time, finished, time.nanoTime() + config.closeTimeout() + GRACE)) {
+                && Waits.awaitUninterruptibly(
+                        time, finished, time.nanoTime() + config.closeTimeout() + maxExtension + GRACE)) {
             Thread.currentThread().interrupt();
         }
     }
@@ -241,7 +264,8 @@ final class Shutdown {
     }
 
     private void free(List<HeldLock> locks) {
-        releaser.setCloseDeadline(deadline);
+        // A holder in its last step sends its own release later.
+        releaser.setCloseDeadline(hasLastSteps() ? deadline + maxExtension + GRACE : deadline);
         int unconfirmed = releaser.freeAll(locks, deadline);
         if (unconfirmed > 0) {
             locks.forEach(lock -> lock.events().released(ReleaseOutcome.UNKNOWN));

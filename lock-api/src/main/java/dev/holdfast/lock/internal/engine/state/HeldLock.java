@@ -80,6 +80,7 @@ public final class HeldLock extends Repairable {
     private volatile boolean renewsSlowly;
     private volatile boolean deferred;
     private volatile @Nullable Long stopAt;
+    private volatile @Nullable Long lastStepAt;
     private volatile boolean rejectedByResource;
 
     /** Whether the {@link ActivityLog} covers this hold. It leaves out the engine's own locks. */
@@ -279,9 +280,23 @@ public final class HeldLock extends Repairable {
         stopAt = instant;
     }
 
-    boolean asksPlainLeasesToStop() {
+    /** Returns whether the work under a plain lease may begin another step, and records a step during closing. */
+    boolean tryBeginStep() {
         Long instant = stopAt;
-        return instant != null && Deadlines.hasPassed(time, instant) && !hasHandle(LeaseHandle::hasRunningBody);
+        if (instant == null || hasHandle(LeaseHandle::hasRunningBody)) {
+            return true;
+        }
+        if (Deadlines.hasPassed(time, instant)) {
+            return false;
+        }
+        lastStepAt = time.nanoTime();
+        return true;
+    }
+
+    /** Returns whether a step began during closing, and less than this many nanoseconds ago. */
+    public boolean beganStepWithin(long nanos) {
+        Long instant = lastStepAt;
+        return instant != null && !Deadlines.hasPassed(time, instant + nanos);
     }
 
     /** Returns whether closing the client on the current thread has to wait for a body under this lock. */

@@ -116,7 +116,7 @@ public final class LeaseHandle implements LeaseSource {
 
     /** Returns whether a closing client has no other way to end the work under this lease. Once true, it stays true. */
     public boolean isAskedToStop() {
-        if (lock.asksPlainLeasesToStop() && acquirer != null && !hasLossListener) {
+        if (acquirer != null && !hasLossListener && !lock.tryBeginStep()) {
             askedToStop = true;
         }
         return askedToStop;
