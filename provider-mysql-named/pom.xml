@@ -74,6 +74,11 @@
       <artifactId>tomcat-jdbc</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>p6spy</groupId>
+      <artifactId>p6spy</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

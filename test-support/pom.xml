@@ -64,5 +64,10 @@
       <artifactId>holdfast-test-docker</artifactId>
       <scope>runtime</scope>
     </dependency>
+    <dependency>
+      <groupId>p6spy</groupId>
+      <artifactId>p6spy</artifactId>
+      <optional>true</optional>
+    </dependency>
   </dependencies>
 </project>

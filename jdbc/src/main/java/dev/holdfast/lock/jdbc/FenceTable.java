@@ -68,11 +68,11 @@ final class FenceTable {
 
     private static void create(Connection connection) throws SQLException {
         try (Statement statement = connection.createStatement()) {
-            // Druid would close the connection if a privilege is missing, and the check below would hide that cause.
-            statement.unwrap(Statement.class).execute(DDL);
+            statement.execute(DDL);
         } catch (SQLException e) {
             // On PostgreSQL, IF NOT EXISTS does not cover a table that another instance creates at the same time.
-            if (!exists(connection)) {
+            // Druid closes the connection if a privilege is missing.
+            if (connection.isClosed() || !exists(connection)) {
                 throw e;
             }
         }

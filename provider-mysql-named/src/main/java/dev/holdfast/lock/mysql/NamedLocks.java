@@ -119,8 +119,7 @@ final class NamedLocks {
     private ResultSet query(PreparedStatement prepared, String namedLock) throws SQLException {
         session.applyDeadline();
         prepared.setString(1, namedLock);
-        // The pool must not see an error, because it might close the connection.
-        return prepared.unwrap(PreparedStatement.class).executeQuery();
+        return DriverStatements.unwrap(prepared, PreparedStatement.class).executeQuery();
     }
 
     /** Runs a query, possibly guarded, that returns one character per named lock. */

@@ -105,10 +105,9 @@ final class SessionFactory {
             connection.setReadOnly(false);
         }
 
-        // Druid closes a connection after errors that leave the session intact, such as a missing optional privilege.
         // Unlike an unwrapped connection, an unwrapped statement stops working if the pool takes the connection back.
         Statement pooled = connection.createStatement();
-        Statement statement = pooled.unwrap(Statement.class);
+        Statement statement = DriverStatements.unwrap(pooled, Statement.class);
         // With a default fetch size, a driver may use cursors, which allow only one statement per request.
         statement.setFetchSize(0);
         UUID uuid = UUID.randomUUID();

@@ -75,7 +75,20 @@ class MariaDbIT {
         /** Druid closes a connection when a privilege is missing, and an inspection tests optional privileges. */
         @Test
         void expectedErrorsEndNoSessionOnDruid() throws Exception {
-            expectedErrorsEndNoSession(JdbcPool.DRUID);
+            expectedErrorsEndNoSession(JdbcPool.DRUID_IN_P6SPY);
+        }
+    }
+
+    @Nested
+    class PoolsWithMariaDbDriver extends PoolContract {
+        PoolsWithMariaDbDriver() throws SQLException {
+            // The query would name the administrator.
+            super(SERVER, "REPLICA MONITOR", SERVER.jdbcUrl("mariadb", "").replaceFirst("\\?.*", ""));
+        }
+
+        @Test
+        void expectedErrorsEndNoSessionOnDruid() throws Exception {
+            expectedErrorsEndNoSession(JdbcPool.DRUID_IN_P6SPY);
         }
     }
 

@@ -27,9 +27,15 @@ abstract class PoolContract {
     private static final Duration BRIEFLY = Duration.ofMillis(300);
 
     private final TestServer server;
+    private final String url;
 
     PoolContract(TestServer server, String replicationPrivilege) throws SQLException {
+        this(server, replicationPrivilege, server.dataSource().getUrl());
+    }
+
+    PoolContract(TestServer server, String replicationPrivilege, String url) throws SQLException {
         this.server = server;
+        this.url = url;
         server.run(
                 MySqlCounter.CREATE_TABLE,
                 MySqlCounter.INSERT_ROWS,
@@ -39,7 +45,7 @@ abstract class PoolContract {
     }
 
     private JdbcPool.Open openPool(JdbcPool kind) throws SQLException {
-        return kind.open(server.dataSource().getUrl(), USER, TestServer.PASSWORD);
+        return kind.open(url, USER, TestServer.PASSWORD);
     }
 
     @Tag("full")

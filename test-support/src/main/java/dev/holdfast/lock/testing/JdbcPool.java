@@ -3,6 +3,8 @@ package dev.holdfast.lock.testing;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.alibaba.druid.pool.DruidDataSource;
+import com.alibaba.druid.pool.vendor.MySqlExceptionSorter;
+import com.p6spy.engine.spy.P6DataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -13,12 +15,14 @@ import java.util.function.IntSupplier;
 import javax.sql.DataSource;
 import org.apache.commons.dbcp2.BasicDataSource;
 
-/** The connection pools that applications use, with their default settings. A module must declare all four libraries. */
+/** The connection pools that applications use, with their default settings. A module must declare all five libraries. */
 public enum JdbcPool {
     HIKARI,
     DRUID,
     /** A filter puts a second layer of wrappers around the driver's objects. */
     DRUID_WITH_FILTER,
+    /** P6Spy's wrappers return themselves when they are unwrapped to a JDBC interface. */
+    DRUID_IN_P6SPY,
     TOMCAT,
     DBCP2;
 
@@ -63,7 +67,18 @@ public enum JdbcPool {
                 pool.setUsername(user);
                 pool.setPassword(password);
                 pool.setFilters(this == DRUID ? "" : "stat");
+                if (url.startsWith("jdbc:mariadb:")) {
+                    // Druid chooses this sorter by itself only for Connector/J.
+                    pool.setExceptionSorter(new MySqlExceptionSorter());
+                }
                 yield new Open(pool, pool::getActiveCount, pool::close);
+            }
+            case DRUID_IN_P6SPY -> {
+                // By default, P6Spy logs every statement to a file in the working directory.
+                System.setProperty("p6spy.config.modulelist", "com.p6spy.engine.spy.P6SpyFactory");
+                System.setProperty("p6spy.config.appender", "com.p6spy.engine.spy.appender.StdoutLogger");
+                Open druid = DRUID.open(url, user, password);
+                yield new Open(new P6DataSource(druid.source()), druid.borrowed(), druid.closer());
             }
             case TOMCAT -> {
                 var pool = new org.apache.tomcat.jdbc.pool.DataSource();
