@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /**
  * Checks the cluster at startup, and keeps the effective guarantees current. The cluster is probed again after every
@@ -173,8 +174,8 @@ final class EtcdProbe {
         List<String> configured =
                 requests.members().targets().stream().distinct().toList();
         advertised = members.stream()
-                .flatMap(member -> member.getClientURIs().stream())
-                .map(uri -> MemberSelector.target(uri.getAuthority()))
+                .flatMap(EtcdProbe::addresses)
+                .map(MemberSelector::target)
                 .distinct()
                 .toList();
         List<String> targets = configured.isEmpty() ? advertised : configured;
@@ -187,6 +188,15 @@ final class EtcdProbe {
         int voters =
                 (int) members.stream().filter(member -> !member.isLearner()).count();
         return new EtcdGuarantees(voters, configured.size(), versions.retain(targets), delayState(), limitsPositions);
+    }
+
+    /** Omits addresses without a scheme, as etcd's gRPC proxy advertises by default, because jetcd cannot parse them. */
+    private static Stream<String> addresses(Member member) {
+        try {
+            return member.getClientURIs().stream().flatMap(uri -> Stream.ofNullable(uri.getAuthority()));
+        } catch (IllegalArgumentException notAUri) {
+            return Stream.empty();
+        }
     }
 
     /** Refuses to open, because clients with these addresses would each choose one of the clusters at random. */
