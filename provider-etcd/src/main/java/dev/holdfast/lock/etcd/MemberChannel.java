@@ -19,6 +19,8 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.SslContext;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -53,6 +55,8 @@ final class MemberChannel implements ClientInterceptor {
     private final @Nullable SslContext tls;
     private final EventLoopGroup ioThread;
     private final ManagedChannel channel;
+    /** The channels of status requests. gRPC panics if an open channel outlives the I/O thread. */
+    private final Set<ManagedChannel> temporaries = ConcurrentHashMap.newKeySet();
 
     /** The start of the first call since a call last ended. */
     private final AtomicLong waitingSince = new AtomicLong(NO_CALL);
@@ -105,7 +109,15 @@ final class MemberChannel implements ClientInterceptor {
         CallOptions limited = options.withDeadlineAfter(timeout, TimeUnit.NANOSECONDS);
         if (MAINTENANCE_SERVICE.equals(method.getServiceName())) {
             ManagedChannel temporary = open(STATUS_TARGET.get());
-            return onClose(temporary.newCall(method, limited), status -> temporary.shutdown());
+            // In this order, either close() sees the new channel, or this thread sees the close.
+            temporaries.add(temporary);
+            if (channel.isShutdown()) {
+                temporary.shutdownNow();
+            }
+            return onClose(temporary.newCall(method, limited), status -> {
+                temporary.shutdown();
+                temporaries.remove(temporary);
+            });
         }
         waitingSince.compareAndSet(NO_CALL, time.nanoTime());
         return onClose(channel.newCall(method, limited), status -> {
@@ -151,6 +163,7 @@ final class MemberChannel implements ClientInterceptor {
     void close() {
         try {
             channel.shutdownNow();
+            temporaries.forEach(ManagedChannel::shutdownNow);
         } finally {
             long quiet = QUIET_PERIOD.toMillis();
             var unused = ioThread.shutdownGracefully(quiet, 10 * quiet, TimeUnit.MILLISECONDS);

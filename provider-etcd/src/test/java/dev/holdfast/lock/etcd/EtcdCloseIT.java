@@ -96,6 +96,24 @@ class EtcdCloseIT extends SingleMemberFixture {
         Wait.until("no watcher is left", () -> server.metric("etcd_debugging_mvcc_watcher_total") == 0);
     }
 
+    /** A probe can still have the connection that another thread closes. */
+    @Test
+    void statusRequestOnAClosedConnectionDoesNotMakeGrpcPanic() throws Exception {
+        Set<Thread> before = Thread.getAllStackTraces().keySet();
+        FailoverSelector members =
+                new FailoverSelector(EtcdSettings.read(server.options("?operation-timeout=20s")), Wait.TIME);
+        MemberClient client = members.current().client();
+        String target = members.targets().get(0);
+        client.status(target).get(20, TimeUnit.SECONDS);
+        members.close();
+        Wait.until(
+                "the I/O thread has ended",
+                () -> newThreads(before).stream().noneMatch(name -> name.startsWith("holdfast-etcd")));
+
+        assertThatThrownBy(() -> client.status(target).get(20, TimeUnit.SECONDS))
+                .hasStackTraceContaining("UNAVAILABLE: Channel");
+    }
+
     @ParameterizedTest(name = "shared: {0}")
     @ValueSource(booleans = {false, true})
     void lockOfABodyThatOutlastsTheCloseTimeoutStays(boolean shared) throws Exception {
