@@ -44,8 +44,9 @@ import picocli.CommandLine.Spec;
                     + " a paused program from writing late.",
             "With --permits, HOLDFAST_PERMIT is the permit's number, from 0, and HOLDFAST_NAME is the permit's lock.",
             "The program's process group gets SIGTERM, and SIGKILL after the grace period, when renewals fail, when the"
-                    + " lease is lost, or when this command gets SIGTERM, SIGINT or SIGHUP. SIGKILL is sent before the"
-                    + " lease can expire, even if that shortens the grace period.",
+                    + " lease is lost, when the program exits with 124 as timeout(1) does, or when this command gets"
+                    + " SIGTERM, SIGINT or SIGHUP. SIGKILL is sent before the lease can expire, even if that shortens"
+                    + " the grace period.",
             "If this command gets SIGKILL, the program gets SIGKILL at once. If it gets SIGSTOP, the lease is not renewed"
                     + " and the program keeps running. The program has no controlling terminal, so it cannot prompt for a password.",
             "Example: holdfast run --name nightly --wait 5s redis://host -- ./job.sh --all"
@@ -122,7 +123,8 @@ final class RunCommand implements Callable<Integer> {
             names = "--busy-code",
             paramLabel = "CODE",
             defaultValue = "" + BUSY,
-            description = "The exit code if the lock is busy for the whole wait (default ${DEFAULT-VALUE}).")
+            description = "The exit code if the lock is busy for the whole wait (default ${DEFAULT-VALUE})."
+                    + " With 0, a busy lock prints no message.")
     private int busyCode = BUSY;
 
     @Option(
@@ -227,9 +229,10 @@ final class RunCommand implements Callable<Integer> {
                 granted.ifPresent(Lease::close);
                 return TERMINATED;
             }
-            return granted.isPresent()
-                    ? run(granted.get(), gracePeriod, minimumHold)
-                    : fail(busyCode, busyMessage(locks));
+            if (granted.isPresent()) {
+                return run(granted.get(), gracePeriod, minimumHold);
+            }
+            return busyCode == ExitCode.OK ? ExitCode.OK : fail(busyCode, busyMessage(locks));
         } catch (IllegalStateException e) {
             if (guard.isShuttingDown()) {
                 return TERMINATED;

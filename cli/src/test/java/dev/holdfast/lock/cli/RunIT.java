@@ -121,6 +121,8 @@ class RunIT {
             assertThat(runHere("--name", "busy", "--wait=0ms", "--busy-code=5", uri(), "--", "true")
                             .exit())
                     .isEqualTo(5);
+            assertThat(runHere("--name", "busy", "--wait=0ms", "--busy-code=0", uri(), "--", "false"))
+                    .isEqualTo(new ChildJvm.Result(0, "", ""));
             assertThat(directory.resolve("ran")).doesNotExist();
 
             // On SIGTERM, the whole process tree exits before the lock is released.
@@ -382,6 +384,24 @@ class RunIT {
             assertThat(holder.exitValue()).isEqualTo(RunCommand.LOST);
         } finally {
             holder.destroyForcibly();
+        }
+    }
+
+    /** The program ends as timeout(1) does, which waits only for its own child. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 2})
+    void exitCode124StopsTheWorkersAndKeepsTheMinimumHoldTime(int seconds) throws Exception {
+        String job = "trap '' TERM; sleep 300 >/dev/null 2>&1 & echo $! > '" + directory + "/worker'; exit 124";
+        long startedAt = System.nanoTime();
+        ChildJvm.Result result = runHere(
+                "--name=timeout", "--grace=100ms", "--hold-at-least=" + seconds + "s", uri(), "--", "sh", "-c", job);
+        long worker = pid("worker");
+        try {
+            assertThat(result).isEqualTo(new ChildJvm.Result(124, "", ""));
+            assertThat(isAlive(worker)).as("the worker runs").isFalse();
+            assertThat(Duration.ofNanos(System.nanoTime() - startedAt)).isGreaterThan(Duration.ofSeconds(seconds));
+        } finally {
+            ProcessHandle.of(worker).ifPresent(ProcessHandle::destroyForcibly);
         }
     }
 }

@@ -33,6 +33,9 @@ public final class Supervisor {
     /** The exit codes of a process that SIGHUP, SIGINT or SIGTERM has ended. */
     private static final Set<Integer> SIGNAL_EXIT_CODES = Set.of(128 + 1, 128 + 2, 128 + 15);
 
+    /** The exit code of timeout(1) after it has signalled a job. It does not wait for the job's own children. */
+    private static final int TIMED_OUT = 124;
+
     private final Lease lease;
     private final KillSchedule schedule;
     private final Consumer<String> report;
@@ -118,7 +121,11 @@ public final class Supervisor {
         if (stopRequested.getCount() == 0 || SIGNAL_EXIT_CODES.contains(program.exitCode())) {
             stop(program);
         } else {
-            program.detach();
+            if (program.exitCode() == TIMED_OUT) {
+                stop(program);
+            } else {
+                program.detach();
+            }
             if (holdUntil - System.nanoTime() > 0 && lease.isHeld()) {
                 // The program has finished in time, so a later loss of the lease does not concern it.
                 stopRequested.await(holdUntil - System.nanoTime(), TimeUnit.NANOSECONDS);

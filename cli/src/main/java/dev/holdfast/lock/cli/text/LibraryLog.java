@@ -2,6 +2,7 @@ package dev.holdfast.lock.cli.text;
 
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 
@@ -9,6 +10,10 @@ import java.util.logging.Logger;
 public final class LibraryLog {
     /** A strong reference, because java.util.logging forgets the level of a logger that is garbage-collected. */
     private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
+
+    /** These libraries log even in a healthy run, and cron mails any output. */
+    private static final List<Logger> TRANSPORT_LOGGERS =
+            List.of(Logger.getLogger("io.grpc"), Logger.getLogger("io.netty"));
 
     private LibraryLog() {}
 
@@ -26,5 +31,6 @@ public final class LibraryLog {
 
     public static void setEnabled(boolean enabled) {
         LIBRARY_LOGGER.setLevel(enabled ? null : Level.OFF);
+        TRANSPORT_LOGGERS.forEach(logger -> logger.setLevel(enabled ? null : Level.SEVERE));
     }
 }
