@@ -165,6 +165,9 @@ public final class TransactionFence implements AutoCloseable {
      * Makes other claims wait until the transaction ends, or else rolls it back and throws. Call this method once, as
      * the last step of a transaction that a framework commits.
      *
+     * <p>This method is unsafe in MariaDB's XA transactions, which drop shared locks when they prepare, and on TiDB, which
+     * has no such locks.
+     *
      * @throws LeaseLostException if the lease is not held, or if another holder has claimed, which ends the lease as lost
      * @throws IllegalStateException if the connection is in auto-commit mode, the fence is closed, or a claim
      *     {@linkplain #claimInTransaction inside a transaction} is not part of this one

@@ -7,7 +7,8 @@ package dev.holdfast.lock.spi;
 public interface ReleaseSignals {
     /**
      * Subscribes to the releases of a lock. Only releases after this method returns are certain to be reported, so the
-     * client retries once before it waits. A client has at most one subscription per lock.
+     * client retries once before it waits. Two subscriptions of one client to the same lock can overlap, so closing one
+     * must not end the other.
      *
      * <p>A backend may notify just one client of a release. That client must have had a {@linkplain
      * AcquireAttempt#mayQueue() waiting} attempt rejected as busy, and no notification since.
