@@ -172,8 +172,8 @@ final class Mutants {
                 Mutant.of(
                         "does not release an expired lock",
                         "internal/engine/upkeep/Releaser.java",
-                        "if (mustRelease) {",
-                        "if (mustRelease && loss == null) {",
+                        "if (goneFromServer || !deferred.isKeptByLease(lock)) {",
+                        "if (loss == null && !deferred.isKeptByLease(lock)) {",
                         "for the rest of its",
                         "L9_expiredHoldIsReleasedInTheBackground",
                         "L7_maxHoldEndsARenewedLease"),
