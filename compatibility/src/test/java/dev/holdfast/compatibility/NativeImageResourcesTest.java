@@ -15,6 +15,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** The native-image metadata of each backend module covers the module's resources. The test builds no image. */
 class NativeImageResourcesTest {
     private static final Pattern INCLUDE = Pattern.compile("\"pattern\": \"([^\"]+)\"");
+    private static final Pattern CLASS_NAME = Pattern.compile("\"[a-z.]+\\.[A-Z]\\w+\"");
 
     static List<String> modules() throws IOException {
         try (Stream<Path> folders = Files.list(Path.of(".."))) {
@@ -42,14 +43,22 @@ class NativeImageResourcesTest {
         }
     }
 
-    /** The metadata registers no class for reflection. {@code Lookup.ensureInitialized} needs no registration. */
+    /** {@code Lookup.ensureInitialized} needs no registration. */
     @ParameterizedTest
     @MethodSource("modules")
-    void noClassIsLoadedByName(String module) throws IOException {
-        try (Stream<Path> files = Files.walk(Path.of("..", module, "src", "main", "java"))) {
-            assertThat(files.filter(Files::isRegularFile))
-                    .isNotEmpty()
-                    .allSatisfy(file -> assertThat(file).content().doesNotContain("Class.forName("));
+    void everyClassThatIsLoadedByNameIsRegistered(String module) throws IOException {
+        Path main = Path.of("..", module, "src", "main");
+        Path metadata = main.resolve(
+                "resources/META-INF/native-image/dev.holdfast/holdfast-" + module + "/reflect-config.json");
+        try (Stream<Path> files = Files.walk(main.resolve("java"))) {
+            assertThat(files.filter(Files::isRegularFile)).isNotEmpty().allSatisfy(file -> {
+                String source = Files.readString(file);
+                if (source.contains("Class.forName(")) {
+                    assertThat(CLASS_NAME.matcher(source).results())
+                            .isNotEmpty()
+                            .allSatisfy(name -> assertThat(metadata).content().contains("\"name\": " + name.group()));
+                }
+            });
         }
     }
 }
