@@ -26,7 +26,7 @@ import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
-/** Tests the README's scheduler setting, and the warning about jobs that share one thread. */
+/** Tests the README's scheduler setting, and the warning about jobs that share threads. */
 @Isolated("other applications log to the same logger, and reset it")
 class SchedulerThreadsTest {
     private final ApplicationContextRunner oneJob = new ApplicationContextRunner()
@@ -96,6 +96,13 @@ class SchedulerThreadsTest {
                         .withBean("taskScheduler", ThreadPoolTaskScheduler.class)
                         .withBean("other", ThreadPoolTaskScheduler.class)))
                 .isEmpty();
+    }
+
+    @Test
+    void warnsAboutAPoolWithFewerThreadsThanJobs() {
+        assertThat(warnings(twoJobs.withBean("third", Cleanup.class)
+                        .withPropertyValues("spring.task.scheduling.pool.size=2")))
+                .hasSize(1);
     }
 
     @Test

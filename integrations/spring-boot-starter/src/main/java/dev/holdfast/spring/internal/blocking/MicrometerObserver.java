@@ -10,6 +10,7 @@ import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -58,8 +59,13 @@ public final class MicrometerObserver implements AcquisitionObserver, SmartIniti
 
     /** Returns the provider's scheme, which a client publishes only in its explanation. */
     private static String provider(LockClient client) {
-        Matcher scheme = SCHEME.matcher(client.explanation().json());
-        return scheme.find() ? scheme.group(1) : "unknown";
+        // The mock of a client in an application's test has no explanation.
+        return Optional.ofNullable(client.explanation())
+                .map(explanation -> explanation.json())
+                .map(SCHEME::matcher)
+                .filter(Matcher::find)
+                .map(scheme -> scheme.group(1))
+                .orElse("unknown");
     }
 
     private static String outcome(Throwable failure) {

@@ -23,7 +23,7 @@ import org.springframework.scheduling.config.Task;
 import org.springframework.scheduling.config.TaskSchedulerRouter;
 
 /**
- * Warns if a cron job with {@code holdAtLeast} shares a single thread with other jobs. The job can then start after
+ * Warns if a cron job with {@code holdAtLeast} may have to wait for a thread. The job can then start after
  * another instance's hold has ended, and repeat the tick.
  *
  * <p>This configurer changes nothing. Spring calls it after the application's, because auto-configured beans come last.
@@ -45,7 +45,7 @@ public final class SchedulerCheck implements SchedulingConfigurer {
             return;
         }
         List<String> atRisk = tasksByExecutor(registrar).entrySet().stream()
-                .filter(each -> shareOneThread(each.getKey(), each.getValue()))
+                .filter(each -> lacksThreads(each.getKey(), each.getValue()))
                 .flatMap(each -> each.getValue().stream())
                 .filter(registrar.getCronTaskList()::contains)
                 .map(Task::toString)
@@ -55,10 +55,10 @@ public final class SchedulerCheck implements SchedulingConfigurer {
         if (!atRisk.isEmpty()) {
             LOG.log(
                     System.Logger.Level.WARNING,
-                    "The scheduled jobs " + atRisk + " can run twice per tick, because other jobs on the scheduler's"
-                            + " only thread can delay them beyond holdAtLeast. Give each job a thread, with"
-                            + " spring.task.scheduling.pool.size or in your own scheduler. With virtual threads,"
-                            + " replace fixedDelay or upgrade to Spring Boot 3.4");
+                    "The scheduled jobs " + atRisk + " can run twice per tick, because other jobs can occupy their"
+                            + " scheduler beyond holdAtLeast. Give each job a thread with"
+                            + " spring.task.scheduling.pool.size, or in a bean named taskScheduler if the application"
+                            + " has a scheduler bean or uses virtual threads");
         }
     }
 
@@ -82,8 +82,8 @@ public final class SchedulerCheck implements SchedulingConfigurer {
         }
     }
 
-    private static boolean shareOneThread(Object executor, List<Task> tasks) {
-        if (tasks.stream().map(Task::toString).distinct().count() < 2) {
+    private static boolean lacksThreads(Object executor, List<Task> tasks) {
+        if (tasks.size() < 2) {
             return false;
         }
         if (executor instanceof SimpleAsyncTaskScheduler) {
@@ -92,7 +92,7 @@ public final class SchedulerCheck implements SchedulingConfigurer {
                     && tasks.stream().anyMatch(FixedDelayTask.class::isInstance);
         }
         if (executor instanceof ScheduledThreadPoolExecutor pool) {
-            return pool.getCorePoolSize() <= 1;
+            return pool.getCorePoolSize() < tasks.size();
         }
         // Executors.newSingleThreadScheduledExecutor(), which is also Spring's fallback, hides its pool.
         return executor.getClass().getSimpleName().equals("DelegatedScheduledExecutorService");
