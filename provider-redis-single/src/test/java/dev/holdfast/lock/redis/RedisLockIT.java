@@ -71,7 +71,8 @@ class RedisLockIT {
             admin.configResetStat();
             Wait.pass(Duration.ofMillis(700));
             assertThat(admin.exists("holdfast:lock:x")).isFalse();
-            assertThat(server.lockScriptCalls()).isZero();
+            // The release of the lost lock may follow the reset. Renewals would cause three calls.
+            assertThat(server.lockScriptCalls()).isLessThanOrEqualTo(1);
         }
         assertThat(losses).singleElement().satisfies(l -> assertThat(l.cause()).isEqualTo(LeaseLoss.Cause.REVOKED));
     }
