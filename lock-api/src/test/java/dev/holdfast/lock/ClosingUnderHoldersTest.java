@@ -439,7 +439,8 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
         timed(() -> {
             LockClient client = open();
             LockRequest y = LockRequest.of("y");
-            Lease bystander = client.acquire(besideABody ? y.awaitOnClose() : y);
+            Lease bystander = join(client.acquireAsync(besideABody ? y.awaitOnClose() : y));
+            Lease outer = client.acquire(LockRequest.of("outer"));
             Lease lease = client.acquire(X.lease(s(1)));
             link.delay(ms(10));
             CompletableFuture<Boolean> closing = startClosing(client);
@@ -448,6 +449,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             time.sleep(ms(2700));
             assertThat(bystander.state()).isNotEqualTo(LeaseState.HELD);
             time.sleep(ms(2200));
+            assertThat(outer.state()).isEqualTo(LeaseState.HELD);
             assertThat(lease.isHeld()).isFalse();
             assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
             join(closing);
