@@ -74,11 +74,11 @@ class RedisMaintenanceIT {
     @Test
     void aFailoverToTheOnlyReplicaLosesNoLockOfACallWithAShortWait() throws Exception {
         start(RedisSentinels.start());
+        addClient(JEDIS_ON_SENTINEL);
         startJobsDuring(Duration.ofMillis(500), this::failOver);
         assertNoLockIsFree();
     }
 
-    /** Jedis does not let the client ask the Sentinels, so only the pause makes the result independent of timing. */
     @Test
     @Tag("full")
     void aFailoverWithPausedWritesLosesNoLockAndFailsNoCall() throws Exception {

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.redis;
 
 import static dev.holdfast.lock.redis.Clients.soon;
+import static dev.holdfast.lock.redis.client.RedisScript.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,7 +21,10 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -227,6 +231,32 @@ class RedisReplicaWaitIT {
             second.unpause();
             second.kill();
             assertThat(client.tryRun(X, lease -> {})).isTrue();
+        }
+    }
+
+    @Test
+    void aShortWaitDoesNotGiveUpOnASlowReplica() throws Exception {
+        try (Socket slow = new Socket(InetAddress.getLoopbackAddress(), primary.port())) {
+            // The primary takes this connection for a replica, which keeps reporting an old offset until it is closed.
+            OutputStream replication = slow.getOutputStream();
+            replication.write(utf8("PSYNC ? -1\r\n"));
+            var unused = Background.start(() -> {
+                while (true) {
+                    replication.write(utf8("REPLCONF ACK 1\r\n"));
+                    Wait.pass(Duration.ofMillis(100));
+                }
+            });
+            try (Jedis admin = primary.admin()) {
+                admin.set("written", "");
+            }
+            Wait.until(
+                    "both replicas have reported",
+                    () -> primary.info("replication").values().stream()
+                                    .filter(line -> line.matches(".*online,offset=[1-9].*"))
+                                    .count()
+                            == 2);
+            LockClient client = clients.open(primary.uri() + AUTO);
+            Wait.untilFailureContains("Only 1 of 2", () -> client.acquire(X.waitUpTo(Duration.ofMillis(800))));
         }
     }
 

@@ -13,16 +13,19 @@ import org.jspecify.annotations.Nullable;
  * The rules of {@code wait-replicas=auto} for one primary. This class is thread-safe.
  *
  * <p><b>A grant waits for all responsive replicas</b>, because any of them may be promoted. In a planned failover, the
- * others even keep acknowledging after the promotion. The grant does without a missing replica unless a Sentinel reports
- * a failover. A client that cannot ask the Sentinels relies on the wait to outlast the failover.
+ * others even keep acknowledging after the promotion. The grant does without a replica that it has awaited for longer
+ * than a failover takes. A shorter wait proves nothing, so the replica must then be gone, and the voters (the Sentinels,
+ * or a Cluster's primaries) must still name the primary. In both cases, no Sentinel may report a failover.
  *
  * <p><b>A renewal waits for one replica.</b> If all are silent, either they have failed or the primary is cut off and
- * will be replaced. The renewal counts only if a majority of the voters names the primary afterwards. The client is then
- * on their side of any partition, and will learn of a failover.
+ * will be replaced. The renewal counts only if a majority of the voters names the primary afterwards. A failover can
+ * still lose that renewal, but the client is on the voters' side of any partition, and so learns of the loss at once.
  */
 final class AutoWait {
     /** How long renewals need no replica after the voters were asked. Each batch would otherwise wait in vain. */
     private static final long CONFIRMATION = Duration.ofSeconds(5).toNanos();
+    /** The Sentinels announce a promotion after a second, and one tick of their timer. */
+    private static final long ANNOUNCEMENT = Duration.ofMillis(1250).toNanos();
     /** How long a silent Sentinel may delay a grant that has already waited for a replica. */
     private static final long SENTINEL_WAIT = Duration.ofMillis(250).toNanos();
 
@@ -54,12 +57,19 @@ final class AutoWait {
     /**
      * Returns whether a script counts although fewer replicas acknowledged it than it waited for.
      *
+     * @param waited how long the script and its WAIT took, in nanoseconds
      * @throws BackendException with kind UNCLEAR if the primary is being replaced
      */
-    boolean accepts(NodeConnector node, RedisScript script, int acknowledged, long deadline)
+    boolean accepts(NodeConnector node, RedisScript script, int acknowledged, long waited, long deadline)
             throws BackendException, InterruptedException {
-        if (acknowledged == 0 && hasReplicas(node, script, deadline)) {
-            return script.hasPriority() && confirm(node, deadline);
+        boolean renewal = script.hasPriority();
+        boolean hurried = waited < ANNOUNCEMENT;
+        if ((acknowledged == 0 || hurried) && !replicas.areAtMost(acknowledged, node, renewal, deadline)) {
+            return renewal && exemptRenewals(node, deadline);
+        }
+        if (hurried && router != null && !isConfirmed(node, deadline)) {
+            // A promoted replica has the lock of a renewal, but not that of a grant.
+            return renewal;
         }
         // A promotion that explains the missing replica has begun before this query, so the query reveals it.
         long limit = Deadlines.earlier(deadline, time.nanoTime() + SENTINEL_WAIT);
@@ -74,22 +84,17 @@ final class AutoWait {
         return true;
     }
 
-    private boolean hasReplicas(NodeConnector node, RedisScript script, long deadline) throws InterruptedException {
-        try {
-            return replicas.exist(node, script.hasPriority(), deadline);
-        } catch (BackendException e) {
-            // The script has run, so the caller must not take this failure for a request without effect.
-            return true;
-        }
-    }
-
-    private boolean confirm(NodeConnector node, long deadline) throws InterruptedException {
+    private boolean exemptRenewals(NodeConnector node, long deadline) throws InterruptedException {
         long askedAt = time.nanoTime();
-        // The rest of the time is for the remaining renewals of the batch.
-        if (router == null || !router.isConfirmed(node, askedAt + (deadline - askedAt) / 2)) {
+        if (!isConfirmed(node, deadline)) {
             return false;
         }
         confirmedUntil = askedAt + CONFIRMATION;
         return true;
+    }
+
+    /** Leaves half of the time for the next query, or for the remaining renewals of a batch. */
+    private boolean isConfirmed(NodeConnector node, long deadline) throws InterruptedException {
+        return router != null && router.isConfirmed(node, deadline - (deadline - time.nanoTime()) / 2);
     }
 }

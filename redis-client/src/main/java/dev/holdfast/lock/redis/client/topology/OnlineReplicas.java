@@ -23,7 +23,7 @@ final class OnlineReplicas {
     private static final System.Logger LOG = System.getLogger(OnlineReplicas.class.getPackageName());
     private static final long VALIDITY = Duration.ofSeconds(1).toNanos();
     /** How long a missing replica is awaited, unless a request gives up on it. Outlasts a planned failover. */
-    private static final long MEMORY = Duration.ofSeconds(10).toNanos();
+    private static final long MEMORY = Duration.ofSeconds(3).toNanos();
     /** A replica reports its offset every second, and its lag is the whole seconds since the latest report. */
     private static final Pattern RESPONSIVE = Pattern.compile(",lag=[01]\\b");
 
@@ -35,8 +35,8 @@ final class OnlineReplicas {
      */
     private record Reading(Map<String, String> offsets, int responsive) {
         /** A silent replica can still be promoted, so one acknowledgement is needed while any replica is online. */
-        int minimum() {
-            return offsets.isEmpty() ? 0 : 1;
+        int expected() {
+            return offsets.isEmpty() ? 0 : Math.max(1, responsive);
         }
     }
 
@@ -73,11 +73,16 @@ final class OnlineReplicas {
         return time.nanoTime() - readAt > VALIDITY;
     }
 
-    /** Asks the primary whether any replica is online. */
-    boolean exist(NodeConnector node, boolean priority, long deadline) throws BackendException, InterruptedException {
-        read(node, priority, deadline);
+    /** Asks the primary, and returns whether it now has no more replicas to wait for than these. */
+    boolean areAtMost(int replicas, NodeConnector node, boolean priority, long deadline) throws InterruptedException {
+        try {
+            read(node, priority, deadline);
+        } catch (BackendException e) {
+            // A script has run, so its caller must not take this failure for a request without effect.
+            return false;
+        }
         Reading reading = latest;
-        return reading == null || reading.minimum() > 0;
+        return reading != null && reading.expected() <= replicas;
     }
 
     private void read(NodeConnector node, boolean priority, long deadline)
@@ -113,7 +118,7 @@ final class OnlineReplicas {
                 return;
             }
             Reading reading = parse(info, previous == null ? Map.of() : previous.offsets);
-            int found = Math.max(reading.responsive, reading.minimum());
+            int found = reading.expected();
             if (missingSince == null) {
                 missingSince = sentAt;
             }

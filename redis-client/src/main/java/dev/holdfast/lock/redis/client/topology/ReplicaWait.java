@@ -32,7 +32,7 @@ public final class ReplicaWait {
     /** Adapts to the replicas that each primary has; see {@code AutoWait}. */
     public static final int AUTO = -1;
 
-    /** How long a grant waits for all replicas. The Sentinels announce a promotion after about a second. */
+    /** How long a grant waits for all replicas.  */
     private static final long PATIENCE_MILLIS = 1500;
     /** The time that such a wait leaves for a query, or for a request to the new primary. */
     private static final long RESERVE_MILLIS = 500;
@@ -138,7 +138,6 @@ public final class ReplicaWait {
                     node.toString(), "other requests waited for replicas until the deadline" + remedy(primary), null);
         }
         try {
-
             return exchange(node, primary, script, commands, deadline);
         } finally {
             permits.release();
@@ -164,13 +163,14 @@ public final class ReplicaWait {
         }
         int acknowledged = Queries.integer(responses.get(all.size() - 1));
         if (acknowledged >= awaited
-                || (replicas == AUTO && primary.auto.accepts(node, script, acknowledged, deadline))) {
+                || (replicas == AUTO
+                        && primary.auto.accepts(node, script, acknowledged, time.nanoTime() - sentAt, deadline))) {
             return responses.subList(0, commands.size());
         }
         throw new BackendException(
                 Kind.UNCLEAR,
-                "Only " + acknowledged + " of " + (replicas == AUTO ? 1 : replicas) + " required replicas acknowledged "
-                        + script + " on " + node + " in time" + remedy(primary),
+                "Only " + acknowledged + " of " + awaited + " required replicas acknowledged " + script + " on " + node
+                        + " in time" + remedy(primary),
                 null);
     }
 
@@ -205,7 +205,7 @@ public final class ReplicaWait {
 
     private String remedy(Primary primary) {
         return replicas == AUTO
-                ? "; locking resumes when a replica responds or all have disconnected: check " + primary.auto.replicas()
+                ? "; allow a longer wait and operation-timeout, or check " + primary.auto.replicas()
                 : "; check the replicas, or lower wait-replicas";
     }
 }

@@ -33,9 +33,8 @@ final class SentinelReader {
         this.name = name;
         this.masterName = masterName;
         this.time = time;
-        // In this order the address is never older than the epoch. The address in the first response may be outdated:
-        // the
-        // leader of a failover keeps the old one there until all replicas are reconfigured.
+        // In this order the address is never older than the epoch. The first response may have an outdated one:
+        // the leader of a failover keeps the old address there until all replicas are reconfigured.
         commands = List.of(
                 command("SENTINEL", "MASTER", masterName),
                 command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName),
