@@ -181,10 +181,10 @@ public final class ReplicaWait {
         if (replicas != AUTO || script.hasPriority()) {
             return List.<byte[][]>of(waitFor(awaited, half));
         }
-        byte[][] forAll = waitFor(awaited, Math.min(PATIENCE_MILLIS, Math.max(half, millis - RESERVE_MILLIS)));
-        return half > PATIENCE_MILLIS
-                ? List.of(forAll, waitFor(Math.min(1, awaited), half - PATIENCE_MILLIS))
-                : List.<byte[][]>of(forAll);
+        if (awaited > 1 && half > PATIENCE_MILLIS) {
+            return List.of(waitFor(awaited, PATIENCE_MILLIS), waitFor(1, half - PATIENCE_MILLIS));
+        }
+        return List.<byte[][]>of(waitFor(awaited, Math.max(half, Math.min(PATIENCE_MILLIS, millis - RESERVE_MILLIS))));
     }
 
     private static byte[][] waitFor(int replicas, long millis) {
