@@ -141,7 +141,9 @@ record Mutant(
             synchronized (getClassLoadingLock(name)) {
                 Class<?> loaded = findLoadedClass(name);
                 if (loaded == null) {
-                    loaded = name.startsWith("dev.holdfast.") ? findClass(name) : super.loadClass(name, false);
+                    // ServiceLoader also finds the tutorial's provider, which must implement this loader's SPI.
+                    boolean own = name.startsWith("dev.holdfast.") || name.startsWith("tutorial.");
+                    loaded = own ? findClass(name) : super.loadClass(name, false);
                 }
                 return loaded;
             }

@@ -130,6 +130,9 @@ final class ReleaseSaboteurs {
                         "R2_resentReleaseHurtsNobody",
                         "P3_repeatedAttemptFindsItsOwnMark",
                         "R5_interruptDuringAReleaseDoesNotStopIt",
+                        "F1_tokensRiseAfterRevocation",
+                        "N4_firstRefusalEndsRenewal",
+                        "R9_revocationTakesTheNameFromThatHolderOnly",
                         "E7_handoffAfterARevocationRespectsTheNewHolder"),
                 Saboteur.of(
                         "frees a released lock late",
@@ -201,6 +204,7 @@ final class ReleaseSaboteurs {
                         },
                         "and has released the first",
                         "R1_marksAreOfTheAcquisitionAndNotOfTheClient",
+                        "F1_tokensRiseAfterRevocation",
                         "L9_lateReleaseOfAnExpiredHoldChecksTheOwner"),
                 Saboteur.of(
                         "reports an ineffective release as RELEASED",
