@@ -10,18 +10,18 @@ import java.util.Optional;
  * visible as a win of the same factor. All columns have the same scale.
  */
 final class BarChart {
-    /** One library on one backend, with a ratio for each column. The ratio of an unstable measurement is absent. */
+    /** One library on one backend, with a ratio for each column. The ratio of a noisy measurement is absent. */
     record Row(String backend, String library, List<Optional<Series>> ratios) {}
 
     /** A difference below this factor can reverse in another run. */
     private static final double NOISE = 1.15;
 
-    private static final int WIDTH = 860;
+    private static final int WIDTH = 980;
     private static final int MARGIN = 14;
     private static final int LIBRARY_LEFT = 108;
     private static final int COLUMNS_LEFT = 280;
-    private static final int COLUMN_WIDTH = 290;
-    private static final int PLOT_WIDTH = 220;
+    private static final int COLUMN_WIDTH = 234;
+    private static final int PLOT_WIDTH = 170;
     private static final int TOP = 70;
     private static final int ROW_HEIGHT = 26;
 
@@ -70,7 +70,7 @@ final class BarChart {
                 });
     }
 
-    /** Returns the chart, which has room for two columns. */
+    /** Returns the chart, which has room for three columns. */
     static String svg(String title, List<String> columns, List<Row> rows, String machine) {
         BarChart chart = new BarChart(rows);
         chart.text("title", MARGIN, 28, title);
@@ -85,12 +85,12 @@ final class BarChart {
                 "note",
                 MARGIN,
                 chart.bottom + 44,
-                "Holdfast is faster to the right of 1×. A bar is coloured if it leaves the grey band of 15% and all rounds agree on the winner.");
+                "Holdfast is faster to the right of 1×. A bar is coloured if it leaves the grey band of 15% and its thin line does not cross 1×.");
         chart.text(
                 "note",
                 MARGIN,
                 chart.bottom + 62,
-                "Thin lines show the range of the rounds, with an arrow if it continues beyond the axis.");
+                "Thin lines span the middle five of seven rounds. ShedLock cannot wait for a busy lock, so its callers retry every 100 ms.");
         chart.text("note", MARGIN, chart.bottom + 80, machine);
         return String.format(Locale.ROOT, """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" role="img" aria-label="%3$s">
@@ -126,7 +126,7 @@ final class BarChart {
             if (ratio.isPresent()) {
                 bar(column, ratio.get(), middle);
             } else {
-                text("note", x(column, highest) + 8, middle + 4, "unstable");
+                text("note", x(column, NOISE) + 4, middle + 4, Results.TOO_NOISY);
             }
         }
     }

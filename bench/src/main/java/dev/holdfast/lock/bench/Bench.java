@@ -20,8 +20,8 @@ public final class Bench {
             BACKEND is %s (each runs in containers), memory, failover (Redis Sentinel and Cluster),
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
-            --only   measures only these workloads: few, few_remote, few_slow_disk, keys, keys_times_ten, pods,
-                     pods_slow_disk, hot, single, group, permits, reads, replicated
+            --only   measures only these workloads: few, request, busy (these three are in the chart), single, keys,
+                     pods, group, permits, reads, replicated
             A complete run without violations updates bench/results.md and docs/benchmarks.svg; any other run writes
             to bench/target/results.""";
 
@@ -29,7 +29,6 @@ public final class Bench {
     private final List<Workload> workloads;
     private final Results results = new Results();
     private final long startedAt = System.nanoTime();
-    private int runs;
 
     Bench(Duration duration, List<Workload> workloads) {
         this.duration = duration;
@@ -59,11 +58,8 @@ public final class Bench {
                 workloads.stream().allMatch(workload -> suite.peers(workload).isEmpty()));
         Bench bench = new Bench(Duration.ofMillis(quick ? 200 : 500), workloads);
         boolean complete = backends.isEmpty() && !quick && bench.measuresEverything();
-        if (backends.isEmpty() && workloads.contains(ReplicatedThroughput.WORKLOAD)) {
-            bench.log("locks that wait for a Redis replica");
-            ReplicatedThroughput.measure(bench.duration, bench.results);
-        }
-        bench.run(suites, existing, memory, failover, complete);
+        boolean replicated = backends.isEmpty() && workloads.contains(ReplicatedThroughput.WORKLOAD);
+        bench.run(suites, existing, memory, replicated, failover, complete);
         System.exit(bench.results.violations() == 0 ? 0 : 1);
     }
 
@@ -76,6 +72,8 @@ public final class Bench {
             arguments.remove(option);
             return Stream.of(arguments.remove(option).toUpperCase(Locale.ROOT).split(",", -1))
                     .map(Workload::valueOf)
+                    .distinct()
+                    .sorted()
                     .toList();
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
             throw exitWithUsage("--only needs a list of workloads");
@@ -98,11 +96,16 @@ public final class Bench {
     }
 
     private void run(
-            List<Suite> suites, Map<String, Suite> existing, boolean memory, boolean failover, boolean complete)
+            List<Suite> suites,
+            Map<String, Suite> existing,
+            boolean memory,
+            boolean replicated,
+            boolean failover,
+            boolean complete)
             throws Exception {
         if (memory && measuresEverything()) {
             log("engine overhead on the memory backend");
-            EngineOverhead.measure(Rounds.COUNT, duration, results);
+            EngineOverhead.measure(duration, results);
         }
         log("starting servers");
         List<Deployment> deployments = Deployment.start(suites);
@@ -113,16 +116,18 @@ public final class Bench {
             for (Deployment deployment : deployments) {
                 log(deployment.stats().description());
                 measure(deployment);
-                if (workloads.contains(ColdStart.WORKLOAD)) {
-                    ColdStart.measure(deployment, results);
-                }
                 if (measuresEverything()) {
+                    ColdStart.measure(deployment, results);
                     HeldLocks.measure(deployment, results);
                 }
             }
             if (measuresEverything() && !deployments.isEmpty()) {
                 log("killing holders");
                 CrashRecovery.measure(deployments, results);
+            }
+            if (replicated) {
+                log("locks that wait for a Redis replica");
+                ReplicatedThroughput.measure(duration, results);
             }
             if (failover) {
                 log("killing Redis primaries");
@@ -131,7 +136,7 @@ public final class Bench {
             boolean publish = complete && results.violations() == 0;
             Path tables = Path.of(publish ? "bench/results.md" : "bench/target/results/benchmarks.md");
             Path chart = Path.of(publish ? "docs" : "bench/target/results", "benchmarks.svg");
-            System.out.println(new Report(results, deployments, workloads).write(tables, chart, conditions()));
+            System.out.println(new Report(results, deployments, workloads).write(tables, chart));
             log("results are in " + tables + " and " + chart);
         } finally {
             for (Deployment deployment : deployments) {
@@ -140,34 +145,26 @@ public final class Bench {
         }
     }
 
-    /** Measures each workload. The first one has the longest warm-up. */
     Results measure(Deployment deployment) throws Exception {
-        Suite suite = deployment.suite();
+        Rounds.Turn turn = (workload, peer, seed, length) -> {
+            LoadRun run = new LoadRun(workload, seed);
+            Map<Metric, Double> metrics = run.measure(deployment.clients(peer, workload), deployment.stats(), length);
+            results.addViolations(peer, run.violations());
+            return metrics;
+        };
         for (Workload workload : workloads) {
-            Duration warmUp =
-                    duration.multipliedBy(workload == workloads.get(0) ? suite.warmUpRuns() : workload.warmUpRuns());
-            Duration standard = workload.runLength(duration);
-            Rounds.measure(workload, suite.peers(workload), warmUp, standard, results, (peer, length) -> {
-                LoadRun run = new LoadRun(workload, "bench-" + runs++);
-                Map<Metric, Double> metrics =
-                        run.measure(deployment.clients(peer, workload), deployment.stats(), length);
-                results.addViolations(peer, run.violations());
-                return metrics;
-            });
-            deployment.disconnect();
+            List<Peer> peers = deployment.suite().peers(workload);
+            if (!peers.isEmpty()) {
+                log("  " + workload);
+                Rounds.measure(workload, peers, duration, results, turn);
+            }
+            // Closing a client invalidates compiled code, so the clients stay open unless there are many.
+            if (workload == Workload.PODS) {
+                deployment.disconnect();
+            }
         }
+        deployment.disconnect();
         return results;
-    }
-
-    private String conditions() {
-        return String.format(
-                Locale.ROOT,
-                "Cells show the median [range] of %d"
-                        + " interleaved runs of at least %.2f s. A throughput is *unstable* if its range exceeded a factor of two, also when"
-                        + " the workload was repeated. The workload \"keys x10\" ran on %s threads.",
-                Rounds.COUNT,
-                duration.toMillis() / 1e3,
-                Threads.HAS_VIRTUAL ? "virtual" : "platform");
     }
 
     private void log(String step) {

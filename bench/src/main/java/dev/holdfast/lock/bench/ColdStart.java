@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.logging.LogManager;
 import java.util.stream.Collectors;
 
-/** Measures each peer in a fresh JVM. The servers and the delaying proxies are already warm. */
+/** Measures each peer in a fresh JVM. The servers and the proxy are already warm. */
 public final class ColdStart {
     static final Workload WORKLOAD = Workload.FEW;
 
@@ -19,7 +19,7 @@ public final class ColdStart {
     private ColdStart() {}
 
     static void measure(Deployment deployment, Results results) throws Exception {
-        String proxies = deployment.proxies(WORKLOAD.roundTripMillis).stream()
+        String proxies = deployment.proxies().stream()
                 .map(LockOptions::show)
                 .collect(Collectors.joining(",", deployment.suite().name() + "://", ""));
         for (Peer peer : deployment.suite().peers(WORKLOAD)) {
@@ -32,7 +32,7 @@ public final class ColdStart {
                 }
                 results.add(
                         peer,
-                        WORKLOAD,
+                        null,
                         Map.of(
                                 Metric.FIRST_GRANT,
                                 Double.valueOf(firstGrant),
@@ -42,7 +42,6 @@ public final class ColdStart {
                 child.destroyForcibly().waitFor();
             }
         }
-        deployment.disconnect();
     }
 
     /** Runs the child process. Prints the milliseconds to the first grant, then the locks per second. */
@@ -77,6 +76,6 @@ public final class ColdStart {
         while (clients.size() < WORKLOAD.clients) {
             clients.add(peer.opener().open(servers));
         }
-        System.out.println(new LoadRun(WORKLOAD, lockName).throughputWithoutWarmUp(clients, DURATION));
+        System.out.println(new LoadRun(WORKLOAD, 0).throughputWithoutWarmUp(clients, DURATION));
     }
 }

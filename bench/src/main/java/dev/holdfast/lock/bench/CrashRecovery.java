@@ -47,7 +47,7 @@ public final class CrashRecovery {
                     String name = lockName(i);
                     Waiter waiter = new Waiter(client.getValue(), new AtomicLong());
                     waiters.add(waiter);
-                    threads.add(Threads.start(false, () -> {
+                    threads.add(Threads.start(() -> {
                         try (AutoCloseable lock = client.getKey().lock(name)) {
                             waiter.grantedAt.set(System.nanoTime());
                         }

@@ -1,14 +1,12 @@
 package dev.holdfast.lock.bench;
 
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -18,17 +16,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The running servers of one suite, and the clients and delaying proxies that are open on them. */
+/** The running servers of one suite, and the clients and the proxy that are open on them. */
 final class Deployment implements AutoCloseable {
-    private record ClientKey(Peer peer, int roundTripMillis) {}
-
     private final Suite suite;
     private final List<Node> nodes;
     private final String uri;
     private final LockOptions servers;
     private final ServerStats stats;
-    private final Map<ClientKey, List<Peer.Client>> clients = new HashMap<>();
-    private final Map<Integer, List<Link>> proxies = new HashMap<>();
+    private final NetworkDelay.Proxy proxy;
+    private final Map<Peer, List<Peer.Client>> clients = new HashMap<>();
 
     private Deployment(Suite suite, List<Node> nodes, String uri) throws Exception {
         this.suite = suite;
@@ -36,6 +32,7 @@ final class Deployment implements AutoCloseable {
         this.uri = uri;
         this.servers = LockOptions.parse(uri);
         this.stats = suite.prepare(servers);
+        this.proxy = NetworkDelay.start(servers.hosts(0));
     }
 
     /** Starts the containers of all suites in parallel. */
@@ -80,32 +77,16 @@ final class Deployment implements AutoCloseable {
 
     /** Returns the clients for a workload. They are reused until {@link #disconnect}. */
     List<Peer.Client> clients(Peer peer, Workload workload) throws Exception {
-        int roundTrip = workload.roundTripMillis;
-        List<Peer.Client> open = clients.computeIfAbsent(new ClientKey(peer, roundTrip), key -> new ArrayList<>());
+        List<Peer.Client> open = clients.computeIfAbsent(peer, key -> new ArrayList<>());
         while (open.size() < workload.clients) {
-            open.add(peer.opener().open(roundTrip == 0 ? servers : behindProxies(roundTrip)));
+            open.add(peer.opener().open(Peer.withHosts(servers, proxies()).build()));
         }
         return List.copyOf(open.subList(0, workload.clients));
     }
 
-    private LockOptions behindProxies(int roundTripMillis) {
-        return Peer.withHosts(servers, proxies(roundTripMillis)).build();
-    }
-
-    /** Returns the address of a delaying proxy for each server. The proxies run until {@link #disconnect}. */
-    List<InetSocketAddress> proxies(int roundTripMillis) {
-        List<Link> links = proxies.computeIfAbsent(
-                roundTripMillis,
-                millis -> servers.hosts(0).stream()
-                        .map(server -> proxy(server, Duration.ofMillis(millis)))
-                        .toList());
-        return links.stream().map(Link::address).toList();
-    }
-
-    private static Link proxy(InetSocketAddress server, Duration roundTrip) {
-        Link link = Link.to(() -> new InetSocketAddress(server.getHostString(), server.getPort()));
-        link.delay(roundTrip.dividedBy(2));
-        return link;
+    /** Returns the proxy's address for each server. */
+    List<InetSocketAddress> proxies() {
+        return proxy.addresses();
     }
 
     /** Returns the local addresses of the connections to the servers. The result is empty on systems other than Linux. */
@@ -128,7 +109,7 @@ final class Deployment implements AutoCloseable {
         return Optional.of(local);
     }
 
-    /** Closes the reused clients and the proxies. */
+    /** Closes the reused clients. */
     void disconnect() throws Exception {
         for (List<Peer.Client> open : clients.values()) {
             for (Peer.Client client : open) {
@@ -136,13 +117,12 @@ final class Deployment implements AutoCloseable {
             }
         }
         clients.clear();
-        proxies.values().forEach(links -> links.forEach(Link::close));
-        proxies.clear();
     }
 
     @Override
     public void close() throws Exception {
         disconnect();
+        proxy.process().destroy();
         stats.close();
         nodes.forEach(Node::close);
     }

@@ -72,15 +72,15 @@ public class EngineOverhead {
     }
 
     /** Runs the benchmark in a separate JVM. */
-    static void measure(int rounds, Duration duration, Results results) throws RunnerException {
+    static void measure(Duration duration, Results results) throws RunnerException {
         var runs = new Runner(new OptionsBuilder()
                         .include("^" + EngineOverhead.class.getName().replace(".", "\\.") + "\\.")
                         .addProfiler(GCProfiler.class)
                         .forks(1)
-                        .warmupIterations(3)
+                        .warmupIterations(8)
                         // A shorter warm-up would measure the JIT compiler.
                         .warmupTime(TimeValue.seconds(1))
-                        .measurementIterations(rounds)
+                        .measurementIterations(5)
                         .measurementTime(TimeValue.nanoseconds(duration.toNanos()))
                         .verbosity(VerboseMode.SILENT)
                         .build())

@@ -77,16 +77,6 @@ final class EtcdSuite implements Suite {
     }
 
     @Override
-    public Peer baseline() {
-        return JETCD;
-    }
-
-    @Override
-    public List<Peer> readWriteLocks() {
-        return List.of(HOLDFAST);
-    }
-
-    @Override
     public List<Library> libraries() {
         return List.of(new Library("etcd", "jetcd", "jetcd-core", JETCD));
     }
@@ -132,11 +122,5 @@ final class EtcdSuite implements Suite {
                 }
             }
         };
-    }
-
-    /** The JIT compiler needs this long for gRPC and Netty, and takes almost half of the CPU time meanwhile. */
-    @Override
-    public int warmUpRuns() {
-        return 50;
     }
 }

@@ -86,7 +86,7 @@ final class FailoverRecovery {
     static void measure(Results results) throws Exception {
         List<CompletableFuture<Void>> threads = new ArrayList<>();
         for (Setup setup : SETUPS) {
-            threads.add(Threads.start(false, () -> {
+            threads.add(Threads.start(() -> {
                 try (RedisDeployment servers = setup.servers.call()) {
                     for (int round = 0; round < ROUNDS; round++) {
                         servers.heal();
@@ -114,7 +114,7 @@ final class FailoverRecovery {
             primary.kill();
             List<CompletableFuture<Void>> threads = new ArrayList<>();
             for (Caller caller : callers) {
-                threads.add(Threads.start(false, () -> acquireOnce(caller)));
+                threads.add(Threads.start(() -> acquireOnce(caller)));
             }
             servers.awaitPromotion(servers.partnerOf(primary));
             long promotedAt = System.nanoTime();

@@ -60,7 +60,7 @@ final class HeldLocks {
         AtomicInteger next = new AtomicInteger();
         List<CompletableFuture<Void>> callers = new ArrayList<>();
         for (int i = 0; i < CALLERS; i++) {
-            callers.add(Threads.start(false, () -> {
+            callers.add(Threads.start(() -> {
                 for (int n; (n = next.getAndIncrement()) < LOCKS; ) {
                     leases[n] = client.lock("held-" + n);
                 }

@@ -3,16 +3,17 @@ package dev.holdfast.lock.bench;
 /** A measured quantity, with its column heading. */
 enum Metric {
     THROUGHPUT("locks/s"),
-    /** Throughput as a percentage of {@link Workload#throughputLimit()}. */
-    PERCENT_OF_LIMIT("% of limit"),
     /** The mean number of holders: throughput times hold time. */
     PERMITS_IN_USE("permits in use"),
-    ACQUIRE_P50("acquire p50 ms"),
-    ACQUIRE_P99("acquire p99 ms"),
+    /** The time from the start of the acquire to the end of the release. */
+    CALL_P50("acquire and release p50 ms"),
+    WAIT_P50("wait p50 ms"),
+    WAIT_P99("wait p99 ms"),
     WRITER_P99("writer p99 ms"),
     READER_P99("reader p99 ms"),
-    /** CPU time of the benchmark process, which includes the delaying proxy. */
     CPU("client CPU µs/lock"),
+    /** The elapsed time of the JIT compiler's work, as a percentage of the turn. */
+    COMPILER("compiler %"),
     SERVER_OPERATIONS("server ops/lock"),
     /** Grants of the thread with the fewest, divided by those of the thread with the most. */
     FAIRNESS("min/max grants"),
@@ -32,5 +33,9 @@ enum Metric {
 
     Metric(String heading) {
         this.heading = heading;
+    }
+
+    boolean isBetterIfHigher() {
+        return this == THROUGHPUT || this == COLD_THROUGHPUT || this == PERMITS_IN_USE || this == FAIRNESS;
     }
 }

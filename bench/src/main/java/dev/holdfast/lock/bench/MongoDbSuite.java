@@ -36,20 +36,9 @@ final class MongoDbSuite implements Suite {
         return "mongodb";
     }
 
-    /** The JIT compiler needs this long for the driver, which would otherwise slow the library that runs first. */
-    @Override
-    public int warmUpRuns() {
-        return 50;
-    }
-
     @Override
     public Peer holdfast() {
         return HOLDFAST;
-    }
-
-    @Override
-    public Peer baseline() {
-        return SHEDLOCK;
     }
 
     @Override

@@ -14,7 +14,6 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 
 /** Compares Holdfast with a minimal token lock, bare named locks, Spring Integration and ShedLock on one MySQL server. */
@@ -63,18 +62,13 @@ final class MySqlSuite implements Suite {
     }
 
     @Override
-    public Peer baseline() {
-        return GET_LOCK;
-    }
-
-    @Override
-    public Optional<Peer> minimalTokenLock() {
-        return Optional.of(MINIMAL);
-    }
-
-    @Override
     public List<Peer> others(Workload workload) {
-        return List.of(WITHOUT_TOKENS, SHEDLOCK, SPRING);
+        return List.of(MINIMAL, GET_LOCK, WITHOUT_TOKENS);
+    }
+
+    @Override
+    public List<Peer> killedHolders() {
+        return List.of(HOLDFAST, GET_LOCK);
     }
 
     @Override

@@ -10,7 +10,6 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 import org.postgresql.ds.PGSimpleDataSource;
 
@@ -35,19 +34,6 @@ final class PostgresSuite implements Suite {
 
     private static final Peer SPRING = new Peer("Spring Integration JDBC", servers -> Peer.springJdbc(pool(servers)));
 
-    /** Delays each flush by 2 ms. As options of a connection, the settings leave the server's configuration alone. */
-    private static final String SLOW_DISK = "-c commit_delay=2000 -c commit_siblings=0";
-
-    /** The advisory lock never flushes. */
-    private static final List<Peer> ON_SLOW_DISK = List.of(
-            Peer.holdfast("Holdfast", Map.of("options", SLOW_DISK)),
-            new Peer(MinimalTokenLocks.NAME, servers -> {
-                PGSimpleDataSource source = source(servers);
-                source.setOptions(SLOW_DISK);
-                return MinimalTokenLocks.postgres(pool(source));
-            }),
-            ADVISORY);
-
     private static PGSimpleDataSource source(LockOptions servers) {
         PGSimpleDataSource source = new PGSimpleDataSource();
         source.setUrl(
@@ -58,12 +44,9 @@ final class PostgresSuite implements Suite {
     }
 
     private static HikariDataSource pool(LockOptions servers) {
-        return pool(source(servers));
-    }
 
-    private static HikariDataSource pool(PGSimpleDataSource source) {
         HikariDataSource pool = new HikariDataSource();
-        pool.setDataSource(source);
+        pool.setDataSource(source(servers));
         pool.setMinimumIdle(1);
         return pool;
     }
@@ -79,33 +62,13 @@ final class PostgresSuite implements Suite {
     }
 
     @Override
-    public Peer baseline() {
-        return SHEDLOCK;
-    }
-
-    @Override
-    public Optional<Peer> minimalTokenLock() {
-        return Optional.of(MINIMAL);
-    }
-
-    @Override
     public List<Peer> others(Workload workload) {
-        return List.of(ADVISORY, SPRING);
-    }
-
-    @Override
-    public List<Peer> slowDiskLocks() {
-        return ON_SLOW_DISK;
+        return List.of(MINIMAL, ADVISORY);
     }
 
     @Override
     public List<Peer> killedHolders() {
         return List.of(HOLDFAST, SHEDLOCK, ADVISORY);
-    }
-
-    @Override
-    public List<Peer> readWriteLocks() {
-        return List.of(HOLDFAST);
     }
 
     @Override

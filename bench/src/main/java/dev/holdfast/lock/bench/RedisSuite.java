@@ -88,15 +88,8 @@ final class RedisSuite implements Suite {
     }
 
     @Override
-    public Peer baseline() {
-        return REDISSON;
-    }
-
-    @Override
     public List<Peer> others(Workload workload) {
-        return workload.names == Workload.Names.SHARED
-                ? List.of(SHEDLOCK, SPRING, HOLDFAST_FAIR, REDISSON_FAIR)
-                : List.of(SHEDLOCK, SPRING);
+        return workload == Workload.PODS ? List.of(HOLDFAST_FAIR, REDISSON_FAIR) : List.of();
     }
 
     @Override
@@ -111,7 +104,7 @@ final class RedisSuite implements Suite {
 
     @Override
     public List<Peer> readWriteLocks() {
-        return List.of(HOLDFAST, REDISSON_READ_WRITE);
+        return List.of(REDISSON_READ_WRITE);
     }
 
     @Override

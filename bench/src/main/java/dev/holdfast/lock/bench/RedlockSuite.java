@@ -8,16 +8,11 @@ import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Compares Holdfast with a plain implementation of Redlock on five Redis servers. */
+/** Measures Holdfast on five Redis servers. */
 final class RedlockSuite implements Suite {
     private static final int NODES = 5;
 
     private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of("max-lease", Peer.LEASE.toSeconds() + "s"));
-
-    private static final Peer PLAIN = new Peer("plain Redlock", servers -> {
-        PlainRedlock redlock = new PlainRedlock(servers.hosts(6379));
-        return new Peer.Client(redlock, redlock);
-    });
 
     @Override
     public String name() {
@@ -27,11 +22,6 @@ final class RedlockSuite implements Suite {
     @Override
     public Peer holdfast() {
         return HOLDFAST;
-    }
-
-    @Override
-    public Peer baseline() {
-        return PLAIN;
     }
 
     @Override

@@ -43,8 +43,6 @@ final class ReplicatedThroughput {
             }),
             FailoverRecovery.SENTINEL.redisson());
 
-    private static final int WARM_UP_RUNS = 20;
-
     private ReplicatedThroughput() {}
 
     private static Peer.Client onClient(LockProvider provider, AutoCloseable library) {
@@ -67,10 +65,9 @@ final class ReplicatedThroughput {
                 Rounds.measure(
                         WORKLOAD,
                         PEERS,
-                        duration.multipliedBy(WARM_UP_RUNS),
-                        WORKLOAD.runLength(duration),
+                        duration,
                         results,
-                        (peer, length) -> new LoadRun(WORKLOAD, "replicated-" + System.nanoTime())
+                        (workload, peer, seed, length) -> new LoadRun(workload, seed)
                                 .measure(List.of(clients.get(PEERS.indexOf(peer))), stats, length));
             } finally {
                 stats.close();

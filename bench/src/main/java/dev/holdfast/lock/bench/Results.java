@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Collects the measurements of all rounds. */
 final class Results {
+    /** Stands in place of an empty {@link #speedUp}. */
+    static final String TOO_NOISY = "too noisy to measure";
+
     private record Key(Peer peer, @Nullable Workload workload, Metric metric) {}
 
     private final Map<Key, List<Double>> rounds = new HashMap<>();
@@ -21,11 +24,6 @@ final class Results {
                         .add(value));
     }
 
-    /** Removes the peer's rounds of the workload. The violations that occurred in them still count. */
-    void discard(Peer peer, Workload workload) {
-        rounds.keySet().removeIf(key -> key.peer.equals(peer) && key.workload == workload);
-    }
-
     Optional<Series> find(Peer peer, @Nullable Workload workload, Metric metric) {
         return Optional.ofNullable(rounds.get(new Key(peer, workload, metric))).map(Series::new);
     }
@@ -34,6 +32,18 @@ final class Results {
         return find(peer, workload, metric)
                 .orElseThrow(() -> new IllegalArgumentException(
                         metric + " was not measured for " + peer.name() + " on workload " + workload));
+    }
+
+    /**
+     * Returns how many times as fast as the other peer Holdfast was in each round. The result is empty if the rounds
+     * disagree on the winner, and differ by more than a factor of two.
+     */
+    Optional<Series> speedUp(Peer holdfast, Peer other, Workload workload) {
+        Metric metric = workload.metrics().get(0);
+        Series ours = get(holdfast, workload, metric);
+        Series theirs = get(other, workload, metric);
+        return Optional.of(metric.isBetterIfHigher() ? ours.dividedBy(theirs) : theirs.dividedBy(ours))
+                .filter(ratio -> ratio.min() > 1 || ratio.max() < 1 || ratio.max() <= 2 * ratio.min());
     }
 
     /** Records how often a lock or semaphore had conflicting holders. */

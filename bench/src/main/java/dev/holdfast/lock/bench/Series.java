@@ -1,7 +1,7 @@
 package dev.holdfast.lock.bench;
 
 import java.util.Arrays;
-import java.util.Collections;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.IntStream;
@@ -21,17 +21,23 @@ record Series(List<Double> rounds) {
         return (sorted.get((sorted.size() - 1) / 2) + sorted.get(sorted.size() / 2)) / 2;
     }
 
+    /** Returns the lower end of the range. From seven rounds on, the range omits the highest and the lowest value. */
     double min() {
-        return Collections.min(rounds);
+        return range().getMin();
     }
 
     double max() {
-        return Collections.max(rounds);
+        return range().getMax();
     }
 
-    /** Returns whether the rounds lie within a factor of two. */
-    boolean isStable() {
-        return max() <= 2 * min();
+    private DoubleSummaryStatistics range() {
+        int outliers = rounds.size() / 7;
+        return rounds.stream()
+                .mapToDouble(value -> value)
+                .sorted()
+                .limit(rounds.size() - outliers)
+                .skip(outliers)
+                .summaryStatistics();
     }
 
     /** Divides round by round, so that other load on the machine affects both sides of a ratio alike. */

@@ -22,30 +22,17 @@ interface Suite {
     /** Prepares running servers for the benchmark and connects to their statistics. */
     ServerStats prepare(LockOptions servers) throws Exception;
 
-    /** Returns the length of each library's first warm-up, as a number of measured runs. */
-    default int warmUpRuns() {
-        return 20;
-    }
-
     /** Returns Holdfast with default settings. */
     Peer holdfast();
 
-    /** Returns the library that is measured on every workload of single locks. */
-    Peer baseline();
-
     /** Returns the libraries that are measured with a killed holder. Their locks must not exclude each other. */
     default List<Peer> killedHolders() {
-        return List.of(holdfast(), baseline());
+        return peers(Workload.FEW).stream().limit(2).toList();
     }
 
-    /** Returns further libraries or configurations to measure on a workload. */
+    /** Returns the hand-written locks and further configurations to measure on a workload. */
     default List<Peer> others(Workload workload) {
         return List.of();
-    }
-
-    /** Returns the cheapest lock that commits a token with each grant, if the backend is a SQL database. */
-    default Optional<Peer> minimalTokenLock() {
-        return Optional.empty();
     }
 
     /** Returns the semaphores of other libraries. */
@@ -58,13 +45,8 @@ interface Suite {
         return List.of();
     }
 
-    /** Returns the read-write locks, including Holdfast if it has shared locks on this backend. */
+    /** Returns the read-write locks of other libraries. */
     default List<Peer> readWriteLocks() {
-        return List.of();
-    }
-
-    /** Returns the locks that are measured with a slow flush, if the backend can simulate one. */
-    default List<Peer> slowDiskLocks() {
         return List.of();
     }
 
@@ -73,31 +55,22 @@ interface Suite {
         return List.of();
     }
 
-    /** Returns everything that is measured on a workload. */
+    /** Returns everything that is measured on a workload, with Holdfast first. */
     default List<Peer> peers(Workload workload) {
-        if (workload == ReplicatedThroughput.WORKLOAD) {
-            return List.of();
-        }
-        if (workload.hasSlowDisk()) {
-            return slowDiskLocks();
-        }
-        if (workload == Workload.READS) {
-            return readWriteLocks();
-        }
-        if (workload == Workload.FEW_REMOTE) {
-            return minimalTokenLock()
-                    .map(minimal -> List.of(holdfast(), minimal))
-                    .orElse(List.of());
-        }
-        Stream<Peer> rivals = switch (workload) {
-            case KEYS_TIMES_TEN -> Stream.of();
-            case GROUP -> groupLocks().stream();
-            case PERMITS -> Stream.concat(Stream.of(SemaphoreControl.of(holdfast())), semaphores().stream());
-            default ->
-                Stream.of(minimalTokenLock().stream(), Stream.of(baseline()), others(workload).stream())
-                        .flatMap(peers -> peers);
+        List<Peer> rivals = switch (workload) {
+            case REPLICATED -> List.of();
+            case GROUP -> groupLocks();
+            case PERMITS -> semaphores();
+            case READS -> readWriteLocks();
+            case BUSY, SINGLE -> libraries().stream().map(Library::peer).toList();
+            case FEW, REQUEST, KEYS, PODS ->
+                Stream.concat(libraries().stream().map(Library::peer), others(workload).stream())
+                        .toList();
         };
-        return Stream.concat(Stream.of(holdfast()), rivals).toList();
+        // These two workloads support a conclusion even without a rival.
+        return rivals.isEmpty() && workload != Workload.FEW && workload != Workload.PERMITS
+                ? List.of()
+                : Stream.concat(Stream.of(holdfast()), rivals.stream()).toList();
     }
 
     static List<Suite> all() {

@@ -1,15 +1,12 @@
 package dev.holdfast.lock.bench;
 
-import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /** Starts the benchmark's caller threads. */
 final class Threads {
-    /** Virtual threads exist from Java 21 on, but this code is compiled for Java 17. */
-    static final boolean HAS_VIRTUAL = Runtime.version().feature() >= 21;
-
     private Threads() {}
 
     /** The code that a thread runs. */
@@ -17,8 +14,8 @@ final class Threads {
         void run() throws Exception;
     }
 
-    /** Runs the body in a new thread, which is virtual if that is requested and possible. */
-    static CompletableFuture<Void> start(boolean virtual, Body body) throws ReflectiveOperationException {
+    /** Runs the body in a new daemon thread. */
+    static CompletableFuture<Void> start(Body body) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         Runnable task = () -> {
             try {
@@ -28,15 +25,21 @@ final class Threads {
                 done.completeExceptionally(e);
             }
         };
-        if (virtual && HAS_VIRTUAL) {
-            Method start = Thread.class.getMethod("startVirtualThread", Runnable.class);
-            start.invoke(null, task);
-        } else {
-            Thread thread = new Thread(task, "bench-caller");
-            thread.setDaemon(true);
-            thread.start();
-        }
+        Thread thread = new Thread(task, "bench-caller");
+        thread.setDaemon(true);
+        thread.start();
         return done;
+    }
+
+    /** Sleeps until a value of {@link System#nanoTime}, even if a lock library has left an unpark pending. */
+    static void sleepUntil(long nanos) {
+        for (long left; (left = nanos - System.nanoTime()) > 0; ) {
+            LockSupport.parkNanos(left);
+        }
+    }
+
+    static void sleep(int millis) {
+        sleepUntil(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
     /** Waits for all threads and rethrows the first failure. */

@@ -1,38 +1,35 @@
 package dev.holdfast.lock.bench;
 
-import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
 
-/**
- * A load pattern: every thread of every client acquires and releases locks in a loop. The workloads run in this order,
- * so that the JIT compiler has seen free and contended locks before those of the chart begin.
- */
+/** A load pattern. The workloads run in this order, so that those of the chart do not depend on the others. */
 enum Workload {
-    /** One caller on free locks, without network delay. */
-    SINGLE("single", 1, 1, 0, Names.REUSED),
-    /** A few instances whose threads all contend for one lock. */
-    HOT("hot", 4, 16, 1, Names.SHARED),
-    /** {@link #FEW} with a distant database, so that round trips limit the throughput and CPU time does not. */
-    FEW_REMOTE("few remote", 4, 4, 10, Names.UNIQUE),
     /** A few instances with a few callers each, which lock different keys for a short time. */
-    FEW("few", 4, 4, 1, Names.UNIQUE),
-    /** {@link #FEW} on a database whose flush takes 2 ms, as on a cloud disk. */
-    FEW_SLOW_DISK("few slow disk", 4, 4, 1, Names.UNIQUE),
-    /** A service that locks many different keys across a network. */
-    KEYS("keys", 1, 128, 2, Names.UNIQUE),
-    /** {@link #KEYS} with ten times the callers, on virtual threads if the JVM has them. */
-    KEYS_TIMES_TEN("keys x10", 1, 1280, 2, Names.UNIQUE),
+    FEW("Peak throughput on free locks", 4, 4, Names.UNIQUE, 2),
+    /** One caller that pauses between calls, so that no processor is saturated. */
+    REQUEST("The time that a free lock adds to a request", 1, 1, Names.UNIQUE, 0),
+    /** Calls that arrive at random, whether or not earlier calls still wait. */
+    BUSY("The wait for a busy lock", 4, 16, Names.SHARED, 5),
+    /** {@link #REQUEST} on names that the server knows, which saves some libraries requests. */
+    SINGLE("A free lock whose name was used before", 1, 1, Names.REUSED, 0),
+    /** One instance that locks many different keys at once. */
+    KEYS("Free locks with many threads", 1, 128, Names.UNIQUE, 0),
     /** Many instances of a service that contend for one lock. */
-    PODS("pods", 16, 1, 1, Names.SHARED),
-    /** {@link #PODS} on a database whose flush takes 2 ms. */
-    PODS_SLOW_DISK("pods slow disk", 16, 1, 1, Names.SHARED),
+    PODS("Throughput of one contended lock", 16, 1, Names.SHARED, 1),
     /** One caller that takes {@link #GROUP_SIZE} free locks at once. */
-    GROUP("group", 1, 1, 2, Names.UNIQUE),
+    GROUP("Groups of locks", 1, 1, Names.UNIQUE, 0),
     /** A few instances whose threads share the permits of one semaphore. */
-    PERMITS("permits", 4, 16, 2, Names.SHARED),
+    PERMITS("Semaphores", 4, 16, Names.SHARED, 100),
     /** A few instances whose threads share one read-write lock, and mostly read. */
-    READS("reads", 4, 8, 1, Names.SHARED),
+    READS("Read-write locks", 4, 8, Names.SHARED, 5),
     /** One instance whose threads take free locks that a Redis replica acknowledges. */
-    REPLICATED("replicated", 1, 16, 0, Names.UNIQUE);
+    REPLICATED("Each grant waits for a Redis replica", 1, 16, Names.UNIQUE, 0);
+
+    static final List<Workload> CHARTED = List.of(REQUEST, BUSY, FEW);
+
+    /** The rate of {@link #BUSY}. The slowest backend must sustain it on a slow host, or its waits grow with the run. */
+    static final int ARRIVALS_PER_SECOND = 50;
 
     /** The share of the calls of {@link #READS} that read. */
     static final int READ_PERCENT = 95;
@@ -43,28 +40,24 @@ enum Workload {
     enum Names {
         /** A new name for each call. */
         UNIQUE,
-        /** Sixteen names in turn. */
+        /** A few names in turn. */
         REUSED,
-        /** One name for all threads, held for {@link Workload#holdMillis()}. */
+        /** One name for all threads. */
         SHARED
     }
 
     final String title;
     final int clients;
-    final int threadsPerClient;
-    final int roundTripMillis;
+    final int threads;
     final Names names;
+    final int holdMillis;
 
-    Workload(String title, int clients, int threadsPerClient, int roundTripMillis, Names names) {
+    Workload(String title, int clients, int threadsPerClient, Names names, int holdMillis) {
         this.title = title;
         this.clients = clients;
-        this.threadsPerClient = threadsPerClient;
-        this.roundTripMillis = roundTripMillis;
+        this.threads = clients * threadsPerClient;
         this.names = names;
-    }
-
-    int threads() {
-        return clients * threadsPerClient;
+        this.holdMillis = holdMillis;
     }
 
     /** Returns how many threads may hold one name at once, apart from readers. */
@@ -72,44 +65,46 @@ enum Workload {
         return this == PERMITS ? 32 : 1;
     }
 
-    boolean hasSlowDisk() {
-        return this == FEW_SLOW_DISK || this == PODS_SLOW_DISK;
+    /** Returns the time between a thread's release and its next call. */
+    int pauseMillis() {
+        return this == REQUEST || this == SINGLE ? 5 : 0;
     }
 
-    int holdMillis() {
+    /** Returns the workloads of the warm-up. Under a light load, the compiler is idle long before the code is compiled. */
+    List<Workload> warmUps() {
+        return this == BUSY || pauseMillis() > 0 ? List.of(FEW, this) : List.of(this);
+    }
+
+    int rounds() {
+        return CHARTED.contains(this) ? 7 : 5;
+    }
+
+    /** Returns the length of a turn, in units of the shortest one. Percentiles and long holds need more time. */
+    int turnLength() {
         return switch (this) {
-            case PERMITS -> 100;
-            case READS -> 5;
-            case FEW, FEW_REMOTE, FEW_SLOW_DISK -> 2;
-            default -> names == Names.SHARED ? 1 : 0;
+            // Holdfast's time slices for permits must end within the turn, or the turn would not include the queue.
+            case BUSY, PERMITS -> 8;
+            case READS, GROUP -> 4;
+            case FEW, PODS, REPLICATED -> 2;
+            case REQUEST, SINGLE, KEYS -> 1;
         };
     }
 
-    /** Returns the length of the warm-up, in standard runs. */
-    int warmUpRuns() {
-        return this == FEW || this == PODS ? 6 : 2;
-    }
-
-    /** Returns the length of a measured run. Long holds, contention and rare writes need a longer run to yield enough grants. */
-    Duration runLength(Duration standard) {
+    /** Returns the metrics that describe this workload. The libraries are compared by the first. */
+    List<Metric> metrics() {
         return switch (this) {
-            // Holdfast's time slices must end within the run, or the run would not include the queue.
-            case PERMITS -> standard.multipliedBy(8);
-            case READS, GROUP, REPLICATED -> standard.multipliedBy(4);
-            case PODS, PODS_SLOW_DISK -> standard.multipliedBy(3);
-            case FEW, FEW_SLOW_DISK -> standard.multipliedBy(2);
-            default -> standard;
+            case REQUEST, SINGLE -> List.of(Metric.CALL_P50, Metric.WAIT_P50);
+            case BUSY -> List.of(Metric.WAIT_P99, Metric.WAIT_P50);
+            case PODS -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99, Metric.FAIRNESS);
+            case PERMITS -> List.of(Metric.PERMITS_IN_USE, Metric.WAIT_P99, Metric.FAIRNESS);
+            case READS -> List.of(Metric.THROUGHPUT, Metric.WRITER_P99, Metric.READER_P99);
+            case FEW, KEYS, GROUP, REPLICATED -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99);
         };
     }
 
-    /**
-     * Returns the locks per second that network delay and hold time allow. A free lock takes two round trips and the
-     * hold time per thread; a contended lock takes one round trip and the hold time, whatever the number of threads.
-     * {@link #PERMITS} and {@link #READS} have no such limit.
-     */
-    double throughputLimit() {
-        return names == Names.SHARED
-                ? 1000.0 / (roundTripMillis + holdMillis())
-                : threads() * 1000.0 / (2 * roundTripMillis + holdMillis());
+    /** Returns the name on the command line. */
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT);
     }
 }

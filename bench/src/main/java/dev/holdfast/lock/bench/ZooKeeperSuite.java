@@ -68,18 +68,13 @@ final class ZooKeeperSuite implements Suite {
     }
 
     @Override
-    public Peer baseline() {
-        return CURATOR;
-    }
-
-    @Override
     public List<Peer> semaphores() {
         return List.of(CURATOR_SEMAPHORE);
     }
 
     @Override
     public List<Peer> readWriteLocks() {
-        return List.of(HOLDFAST, CURATOR_READ_WRITE);
+        return List.of(CURATOR_READ_WRITE);
     }
 
     @Override

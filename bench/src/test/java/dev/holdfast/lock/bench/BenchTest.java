@@ -6,10 +6,16 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Wait;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
@@ -50,13 +56,13 @@ class BenchTest {
         }
 
         @Override
-        public Peer baseline() {
-            return NO_LOCK;
+        public List<Peer> others(Workload workload) {
+            return List.of(NO_LOCK);
         }
 
         @Override
         public List<Peer> readWriteLocks() {
-            return List.of(HOLDFAST);
+            return List.of(NO_LOCK);
         }
 
         @Override
@@ -71,30 +77,30 @@ class BenchTest {
     }
 
     @Test
-    void measuresFiveRoundsOfEachSelectedWorkload() throws Exception {
+    void measuresTheRoundsOfEachSelectedWorkload() throws Exception {
         try (Deployment deployment = Deployment.existing(new MemorySuite(), "memory://bench-test")) {
-            Results results = new Bench(Duration.ofMillis(20), List.of(Workload.SINGLE)).measure(deployment);
-            Series throughput = results.get(HOLDFAST, Workload.SINGLE, Metric.THROUGHPUT);
-            assertThat(throughput.rounds()).hasSize(5);
+            Results results = new Bench(Duration.ofMillis(5), List.of(Workload.REQUEST)).measure(deployment);
+            Series throughput = results.get(HOLDFAST, Workload.REQUEST, Metric.THROUGHPUT);
+            assertThat(throughput.rounds()).hasSize(7);
             assertThat(throughput.max()).isPositive();
-            assertThat(results.get(HOLDFAST, Workload.SINGLE, Metric.SERVER_OPERATIONS)
+            assertThat(results.get(HOLDFAST, Workload.REQUEST, Metric.SERVER_OPERATIONS)
                             .min())
                     .isPositive()
                     .isLessThanOrEqualTo(3);
-            assertThat(results.find(HOLDFAST, Workload.HOT, Metric.THROUGHPUT)).isEmpty();
+            assertThat(results.find(HOLDFAST, Workload.PODS, Metric.THROUGHPUT)).isEmpty();
         }
     }
 
     @Test
     void countsViolationsOnlyForALockThatDoesNotExclude() throws Exception {
-        assertThat(violations(HOLDFAST, Workload.HOT)).isZero();
-        assertThat(violations(NO_LOCK, Workload.HOT)).isPositive();
+        assertThat(violations(HOLDFAST, Workload.PODS)).isZero();
+        assertThat(violations(NO_LOCK, Workload.PODS)).isPositive();
     }
 
     @Test
     void countsViolationsOnlyForASemaphoreThatAdmitsTooManyHolders() throws Exception {
         assertThat(violations(HOLDFAST, Workload.PERMITS)).isZero();
-        assertThat(violations(SemaphoreControl.of(HOLDFAST), Workload.PERMITS)).isZero();
+
         Wait.until("the holders outnumber the permits", () -> violations(NO_LOCK, Workload.PERMITS) > 0);
     }
 
@@ -134,15 +140,18 @@ class BenchTest {
     @Test
     void aWriterThatStillWaitsAtTheEndCounts() {
         long milli = 1_000_000;
-        ReadWriteLog log = new ReadWriteLog();
-        log.add(false, -9_000 * milli, -milli);
-        log.add(false, 0, milli);
-        log.add(false, 10 * milli, 510 * milli);
-        log.add(false, 101 * milli, 9_000 * milli);
-        LongStream.rangeClosed(1, 200).forEach(wait -> log.add(true, 0, wait * milli));
+        CallLog log = new CallLog();
+        log.add(false, -9_000 * milli, -milli, 0);
+        log.add(false, 0, milli, milli);
+        log.add(false, 10 * milli, 510 * milli, 510 * milli);
+        log.add(false, 101 * milli, 9_000 * milli, 9_000 * milli);
+        LongStream.rangeClosed(1, 200).forEach(wait -> log.add(true, 0, wait * milli, (wait + 2) * milli));
+
         assertThat(log.metrics(0, 100 * milli))
                 .containsEntry(Metric.WRITER_P99, 500.0)
-                .containsEntry(Metric.READER_P99, 198.0);
+                .containsEntry(Metric.READER_P99, 198.0)
+                .containsEntry(Metric.WAIT_P50, 100.0)
+                .containsEntry(Metric.CALL_P50, 102.0);
     }
 
     @Test
@@ -153,32 +162,22 @@ class BenchTest {
                     HOLDFAST,
                     Workload.READS,
                     Map.of(Metric.THROUGHPUT, 900.0, Metric.WRITER_P99, 70.0, Metric.READER_P99, 60.0));
+            results.add(NO_LOCK, Workload.READS, Map.of(Metric.THROUGHPUT, 1800.0));
             new Report(results, List.of(deployment), List.of(Workload.READS))
-                    .write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"), "");
+                    .write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"));
             assertThat(directory.resolve("benchmarks.md"))
                     .content()
-                    .containsSubsequence("95% reads", "writer p99 ms", "| memory | **Holdfast** | 900 | 70.0 | 60.0 |")
-                    .doesNotContain("## memory");
-        }
-    }
-
-    @Test
-    void reportShowsThePermitsInUseBesideTheControl(@TempDir Path directory) throws Exception {
-        try (Deployment deployment = Deployment.existing(new MemorySuite(), "memory://bench-test")) {
-            Results results = new Results();
-            results.add(HOLDFAST, Workload.PERMITS, Map.of(Metric.PERMITS_IN_USE, 27.0));
-            results.add(SemaphoreControl.of(HOLDFAST), Workload.PERMITS, Map.of(Metric.PERMITS_IN_USE, 30.0));
-            new Report(results, List.of(deployment), List.of(Workload.PERMITS, Workload.FEW_REMOTE))
-                    .write(directory.resolve("benchmarks.md"), directory.resolve("chart.svg"), "");
-            assertThat(directory.resolve("benchmarks.md"))
-                    .content()
-                    .containsSubsequence("permits in use", "**Holdfast** | 27.0", "32 plain Holdfast locks | 30.0");
+                    .containsSubsequence(
+                            "(reads)",
+                            "writer p99 ms",
+                            "| **Holdfast** |  | 900 | 70.0 | 60.0 |",
+                            "| no lock | 0.50 | 1,800 |");
         }
     }
 
     private static int violations(Peer peer, Workload workload) throws Exception {
         try (Deployment deployment = Deployment.existing(new MemorySuite(), "memory://bench-test")) {
-            LoadRun run = new LoadRun(workload, "lock");
+            LoadRun run = new LoadRun(workload, 0);
             run.measure(deployment.clients(peer, workload), deployment.stats(), Duration.ofMillis(200));
             return run.violations();
         }
@@ -193,15 +192,51 @@ class BenchTest {
                 },
                 () -> {});
         Map<Metric, Double> metrics =
-                new LoadRun(Workload.KEYS, "lock").measure(List.of(slow), new MemorySuite(), Duration.ofMillis(3));
+                new LoadRun(Workload.KEYS, 0).measure(List.of(slow), new MemorySuite(), Duration.ofMillis(3));
         assertThat(metrics.get(Metric.THROUGHPUT)).isPositive();
         assertThat(metrics.get(Metric.CPU)).isFinite();
     }
 
     @Test
-    void throughputLimitFollowsFromRoundTripsAndHoldTime() {
-        assertThat(Workload.KEYS.throughputLimit()).isEqualTo(32_000);
-        assertThat(Workload.PODS.throughputLimit()).isEqualTo(500);
-        assertThat(Workload.HOT.throughputLimit()).isEqualTo(500);
+    void aStalledLockDelaysTheCallsThatNoThreadHasStarted() throws Exception {
+        AtomicLong calls = new AtomicLong();
+        CompletableFuture<Boolean> stall = new CompletableFuture<>();
+        Peer.Client stalled = new Peer.Client(
+                name -> {
+                    calls.incrementAndGet();
+                    stall.completeOnTimeout(true, 4, TimeUnit.SECONDS).get();
+                    return () -> {};
+                },
+                () -> {});
+
+        // All calls arrive within 3 s, and most of them find their thread blocked.
+        Map<Metric, Double> metrics =
+                new LoadRun(Workload.BUSY, 0).measure(List.of(stalled), new MemorySuite(), Duration.ofMillis(2_500));
+
+        assertThat(calls).hasValue(3L * Workload.ARRIVALS_PER_SECOND);
+        assertThat(metrics.get(Metric.WAIT_P50)).isGreaterThan(1_000);
+    }
+
+    @Test
+    void theProxyDelaysRequestsAndForwardsTheEndOfAConnection() throws Exception {
+        try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            NetworkDelay.Proxy proxy =
+                    NetworkDelay.start(List.of((InetSocketAddress) listener.getLocalSocketAddress()));
+            try (Socket client =
+                    new Socket("127.0.0.1", proxy.addresses().get(0).getPort())) {
+                try (Socket server = listener.accept()) {
+                    for (int message = 0; message < 50; message++) {
+                        long start = System.nanoTime();
+                        client.getOutputStream().write(message);
+                        server.getOutputStream().write(server.getInputStream().read());
+                        assertThat(client.getInputStream().read()).isEqualTo(message);
+                        assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(1));
+                    }
+                }
+                assertThat(client.getInputStream().read()).isEqualTo(-1);
+            } finally {
+                proxy.process().destroy();
+            }
+        }
     }
 }

@@ -22,15 +22,15 @@ class ReportTest {
         Map<String, Double> free = Map.of("Holdfast", 100.0, "ShedLock JDBC", 125.0, "Spring Integration JDBC", 50.0);
         for (Peer peer : suite.peers(Workload.FEW)) {
             results.add(peer, Workload.FEW, Map.of(Metric.THROUGHPUT, free.getOrDefault(peer.name(), 1.0)));
-            results.add(peer, Workload.PODS, Map.of(Metric.THROUGHPUT, peer.isHoldfast() ? 30.0 : 10.0));
+            results.add(peer, Workload.BUSY, Map.of(Metric.WAIT_P99, peer.isHoldfast() ? 10.0 : 30.0));
         }
-        assertThat(Report.chartRows(results, suite, List.of(Workload.FEW, Workload.PODS)))
+        assertThat(Report.chartRows(results, suite, List.of(Workload.FEW, Workload.BUSY)))
                 .extracting(BarChart.Row::ratios)
                 .containsExactly(ratios(Series.of(0.8), Series.of(3)), ratios(Series.of(2), Series.of(3)));
     }
 
     @Test
-    void theChartLeavesOutAnUnstableMeasurement() {
+    void theChartLeavesOutANoisyMeasurement() {
         Suite suite = new PostgresSuite();
         Results results = new Results();
         for (Peer peer : suite.peers(Workload.FEW)) {
@@ -42,7 +42,7 @@ class ReportTest {
         assertThat(rows)
                 .extracting(BarChart.Row::ratios)
                 .containsExactly(List.of(Optional.empty()), ratios(Series.of(1, 1)));
-        assertThat(BarChart.svg("ratios", List.of("free"), rows, "")).containsOnlyOnce(">unstable<");
+        assertThat(BarChart.svg("ratios", List.of("free"), rows, "")).containsOnlyOnce(">too noisy to measure<");
     }
 
     @Test
@@ -71,16 +71,10 @@ class ReportTest {
     void eachLibraryOfTheChartIsMeasuredAndHasAVersion() {
         for (Suite suite : Suite.all()) {
             for (Library library : suite.libraries()) {
-                assertThat(suite.peers(Workload.FEW)).contains(library.peer());
+                assertThat(Workload.CHARTED)
+                        .allMatch(workload -> suite.peers(workload).contains(library.peer()));
                 assertThat(library.title()).matches(library.name() + " [0-9.]+");
             }
-        }
-    }
-
-    @Test
-    void aLibraryThatRunsOnFreeLocksAlsoRunsUnderContention() {
-        for (Suite suite : Suite.all()) {
-            assertThat(suite.peers(Workload.PODS)).containsAll(suite.peers(Workload.FEW));
         }
     }
 
@@ -89,6 +83,7 @@ class ReportTest {
         assertThat(Series.of(5, 1, 100, 3, 4)).hasToString("4.00 [1.00–100]");
         assertThat(Series.of(4, 1, 2, 100).median()).isEqualTo(3);
         assertThat(Series.of(1234.4, 1234.6)).hasToString("1,235 [1,234–1,235]");
+        assertThat(Series.of(5, 1, 100, 3, 4, 2, 6)).hasToString("4.00 [2.00–6.00]");
         assertThat(Series.of(2, 2)).hasToString("2.00");
     }
 

@@ -9,48 +9,38 @@ import java.util.Map;
 import java.util.stream.DoubleStream;
 import org.junit.jupiter.api.Test;
 
-/** Tests when a workload is repeated. */
+/** Tests the warm-up and the order of the turns. */
 class RoundsTest {
-    private static final Peer STEADY = Peer.holdfast("steady", Map.of());
-    private static final Peer VARYING = Peer.holdfast("varying", Map.of());
+    private static final Peer WARM = Peer.holdfast("warm", Map.of());
+    private static final Peer COLD = Peer.holdfast("cold", Map.of());
 
     private final Results results = new Results();
-    private double steadyTurns;
+    private double turns;
 
     @Test
-    void aRangeOfAFactorOfTwoIsKeptAndTheWarmUpIsIgnored() throws Exception {
-        measure(1, 10, 20, 15, 15, 15);
-        assertThat(throughput(VARYING)).isEqualTo(Series.of(10, 20, 15, 15, 15));
+    void eachPeerWarmsUpUntilTheCompilerIsQuietAndThenTheOrderAlternates() throws Exception {
+        measure(DoubleStream.iterate(60, percent -> percent / 2));
+
+        assertThat(results.get(WARM, Workload.PODS, Metric.THROUGHPUT)).isEqualTo(Series.of(5, 8, 9, 12, 13));
+        assertThat(results.get(COLD, Workload.PODS, Metric.THROUGHPUT)).isEqualTo(Series.of(6, 7, 10, 11, 14));
     }
 
     @Test
-    void allPeersRepeatAWorkloadThatWasUnstableForOne() throws Exception {
-        measure(1, 10, 21, 15, 15, 15, 16, 17, 16, 17, 16);
-        assertThat(throughput(VARYING)).isEqualTo(Series.of(16, 17, 16, 17, 16));
-        assertThat(throughput(STEADY)).isEqualTo(Series.of(106, 107, 108, 109, 110));
+    void theWarmUpEndsEvenIfTheCompilerStaysBusy() throws Exception {
+        measure(DoubleStream.generate(() -> 90).limit(50));
+
+        assertThat(results.get(COLD, Workload.PODS, Metric.COMPILER)).hasToString("90.0");
     }
 
-    @Test
-    void aWorkloadThatStaysUnstableIsMarked() throws Exception {
-        measure(1, 10, 21, 15, 15, 15, 10, 90, 15, 15, 15);
-        assertThat(Report.cell(Metric.THROUGHPUT, throughput(VARYING))).isEqualTo("15.0 [10.0–90.0] *unstable*");
-        assertThat(Report.cell(Metric.THROUGHPUT, throughput(STEADY))).isEqualTo("108 [106–110]");
-    }
-
-    /** Measures two peers; the values are the throughputs of the second, starting with its warm-up. */
-    private void measure(double... values) throws Exception {
-        Iterator<Double> varying = DoubleStream.of(values).iterator();
+    /** Reports the number of each turn as its throughput. The values are the compiler's shares of the cold peer's turns. */
+    private void measure(DoubleStream values) throws Exception {
+        Iterator<Double> compiler = values.iterator();
         Rounds.measure(
-                Workload.FEW,
-                List.of(STEADY, VARYING),
-                Duration.ZERO,
+                Workload.PODS,
+                List.of(WARM, COLD),
                 Duration.ZERO,
                 results,
-                (peer, length) ->
-                        Map.of(Metric.THROUGHPUT, peer.equals(STEADY) ? 100 + steadyTurns++ : varying.next()));
-    }
-
-    private Series throughput(Peer peer) {
-        return results.get(peer, Workload.FEW, Metric.THROUGHPUT);
+                (workload, peer, seed, length) ->
+                        Map.of(Metric.THROUGHPUT, turns++, Metric.COMPILER, peer.equals(WARM) ? 0 : compiler.next()));
     }
 }
