@@ -16,13 +16,19 @@ final class BarChart {
     /** A difference below this factor can reverse in another run. */
     private static final double NOISE = 1.15;
 
+    private static final double LOWEST = 0.25;
+    private static final double HIGHEST = 4;
+
+    /** A larger ratio says more about the other library's polling or overload than about Holdfast. */
+    private static final int LARGEST_LABEL = 10;
+
     private static final int WIDTH = 980;
     private static final int MARGIN = 14;
     private static final int LIBRARY_LEFT = 108;
     private static final int COLUMNS_LEFT = 280;
     private static final int COLUMN_WIDTH = 234;
     private static final int PLOT_WIDTH = 170;
-    private static final int TOP = 70;
+    private static final int TOP = 84;
     private static final int ROW_HEIGHT = 26;
 
     private static final String STYLE = """
@@ -53,21 +59,9 @@ final class BarChart {
 
     private final StringBuilder out = new StringBuilder();
     private final int bottom;
-    // The ends of the axis are the powers of two that enclose all medians.
-    private double lowest = 0.5;
-    private double highest = 2;
 
     private BarChart(List<Row> rows) {
         bottom = TOP + rows.size() * ROW_HEIGHT;
-        rows.stream()
-                .flatMap(row -> row.ratios.stream())
-                .flatMap(Optional::stream)
-                .map(ratio -> Math.log(ratio.median()) / Math.log(2))
-                .filter(Double::isFinite)
-                .forEach(exponent -> {
-                    lowest = Math.min(lowest, Math.pow(2, Math.floor(exponent)));
-                    highest = Math.max(highest, Math.pow(2, Math.ceil(exponent)));
-                });
     }
 
     /** Returns the chart, which has room for three columns. */
@@ -85,12 +79,12 @@ final class BarChart {
                 "note",
                 MARGIN,
                 chart.bottom + 44,
-                "Holdfast is faster to the right of 1×. A bar is coloured if it leaves the grey band of 15% and its thin line does not cross 1×.");
+                "Thin lines span the middle five of seven rounds. A bar is coloured if it leaves the grey band of 15% and its line does not cross 1×.");
         chart.text(
                 "note",
                 MARGIN,
                 chart.bottom + 62,
-                "Thin lines span the middle five of seven rounds. ShedLock cannot wait for a busy lock, so its callers retry every 100 ms.");
+                "Each free lock has a new name. Spring Integration on SQL polls a busy lock every 100 ms; so do the callers of ShedLock, which cannot wait.");
         chart.text("note", MARGIN, chart.bottom + 80, machine);
         return String.format(Locale.ROOT, """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" role="img" aria-label="%3$s">
@@ -100,9 +94,11 @@ final class BarChart {
     }
 
     private void axis(int column, String heading) {
-        text("heading", x(column, lowest), TOP - 10, heading);
+        text("heading", x(column, LOWEST), TOP - 26, heading);
+        text("tick", x(column, 0.5), TOP - 8, "← slower");
+        text("tick", x(column, 2), TOP - 8, "faster →");
         rectangle("noise", x(column, 1 / NOISE), x(column, NOISE), TOP, bottom - TOP);
-        for (double tick = lowest; tick <= highest; tick *= 2) {
+        for (double tick = LOWEST; tick <= HIGHEST; tick *= 2) {
             double x = x(column, tick);
             line(tick == 1 ? "mark" : "grid", x, x, TOP, bottom + 4);
             text(
@@ -111,7 +107,7 @@ final class BarChart {
                     bottom + 18,
                     BigDecimal.valueOf(tick).stripTrailingZeros().toPlainString() + "×");
         }
-        line("mark", x(column, lowest), x(column, highest), bottom, bottom);
+        line("mark", x(column, LOWEST), x(column, HIGHEST), bottom, bottom);
     }
 
     private void row(Row row, int top, boolean firstOfBackend) {
@@ -137,13 +133,17 @@ final class BarChart {
         boolean loss = median < 1 / NOISE && ratio.max() < 1;
         rectangle(win ? "win" : loss ? "loss" : "tie", x(column, 1), x(column, median), middle - 7, 14);
         line("mark", x(column, ratio.min()), x(column, ratio.max()), middle, middle);
-        if (ratio.min() < lowest) {
-            arrowhead(x(column, lowest), middle, -5);
+        if (ratio.min() < LOWEST) {
+            arrowhead(x(column, LOWEST), middle, -5);
         }
-        if (ratio.max() > highest) {
-            arrowhead(x(column, highest), middle, 5);
+        if (ratio.max() > HIGHEST) {
+            arrowhead(x(column, HIGHEST), middle, 5);
         }
-        text("value", x(column, highest) + 8, middle + 4, Series.format(median) + "×");
+        text(
+                "value",
+                x(column, HIGHEST) + 8,
+                middle + 4,
+                (median > LARGEST_LABEL ? ">" + LARGEST_LABEL : Series.format(median)) + "×");
     }
 
     private void arrowhead(double x, int y, int length) {
@@ -151,7 +151,7 @@ final class BarChart {
     }
 
     private double x(int column, double ratio) {
-        double share = Math.log(ratio / lowest) / Math.log(highest / lowest);
+        double share = Math.log(ratio / LOWEST) / Math.log(HIGHEST / LOWEST);
         return COLUMNS_LEFT + column * COLUMN_WIDTH + Math.max(0, Math.min(1, share)) * PLOT_WIDTH;
     }
 

@@ -1,5 +1,6 @@
 package dev.holdfast.lock.bench;
 
+import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +26,9 @@ public final class Bench {
             A complete run without violations updates bench/results.md and docs/benchmarks.svg; any other run writes
             to bench/target/results.""";
 
+    private static final Path DRAFT_TABLES = Path.of("bench/target/results/benchmarks.md");
+    private static final Path DRAFT_CHART = Path.of("bench/target/results/benchmarks.svg");
+
     private final Duration duration;
     private final List<Workload> workloads;
     private final Results results = new Results();
@@ -49,7 +53,7 @@ public final class Bench {
         Map<String, Suite> existing = new LinkedHashMap<>();
         for (String backend : backends) {
             if (backend.contains("://")) {
-                existing.put(backend, suite(LockOptions.parse(backend).scheme()));
+                existing.put(backend, suiteOf(backend));
             } else if (!backend.equals(EngineOverhead.NAME) && !backend.equals(FailoverRecovery.NAME)) {
                 suites.add(suite(backend));
             }
@@ -59,6 +63,10 @@ public final class Bench {
         Bench bench = new Bench(Duration.ofMillis(quick ? 200 : 500), workloads);
         boolean complete = backends.isEmpty() && !quick && bench.measuresEverything();
         boolean replicated = backends.isEmpty() && workloads.contains(ReplicatedThroughput.WORKLOAD);
+        if (suites.isEmpty() && existing.isEmpty() && !memory && !failover) {
+            throw exitWithUsage(
+                    "These workloads do not run on these backends; name no backend to run them wherever they apply");
+        }
         bench.run(suites, existing, memory, replicated, failover, complete);
         System.exit(bench.results.violations() == 0 ? 0 : 1);
     }
@@ -76,7 +84,19 @@ public final class Bench {
                     .sorted()
                     .toList();
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-            throw exitWithUsage("--only needs a list of workloads");
+            throw exitWithUsage("--only needs a list of the workloads below");
+        }
+    }
+
+    private static Suite suiteOf(String uri) {
+        try {
+            LockOptions servers = LockOptions.parse(uri);
+            if (servers.hosts(0).stream().anyMatch(host -> host.getPort() == 0)) {
+                throw exitWithUsage("The URI needs a port for each host, as in redis://localhost:6379");
+            }
+            return suite(servers.scheme());
+        } catch (LockConfigurationException e) {
+            throw exitWithUsage(String.valueOf(e.getMessage()));
         }
     }
 
@@ -120,6 +140,9 @@ public final class Bench {
                     ColdStart.measure(deployment, results);
                     HeldLocks.measure(deployment, results);
                 }
+                // A later failure must not lose these results.
+                new Report(results, deployments.subList(0, deployments.indexOf(deployment) + 1), workloads)
+                        .write(DRAFT_TABLES, DRAFT_CHART);
             }
             if (measuresEverything() && !deployments.isEmpty()) {
                 log("killing holders");
@@ -134,8 +157,8 @@ public final class Bench {
                 FailoverRecovery.measure(results);
             }
             boolean publish = complete && results.violations() == 0;
-            Path tables = Path.of(publish ? "bench/results.md" : "bench/target/results/benchmarks.md");
-            Path chart = Path.of(publish ? "docs" : "bench/target/results", "benchmarks.svg");
+            Path tables = publish ? Path.of("bench/results.md") : DRAFT_TABLES;
+            Path chart = publish ? Path.of("docs/benchmarks.svg") : DRAFT_CHART;
             System.out.println(new Report(results, deployments, workloads).write(tables, chart));
             log("results are in " + tables + " and " + chart);
         } finally {
@@ -146,17 +169,17 @@ public final class Bench {
     }
 
     Results measure(Deployment deployment) throws Exception {
-        Rounds.Turn turn = (workload, peer, seed, length) -> {
-            LoadRun run = new LoadRun(workload, seed);
-            Map<Metric, Double> metrics = run.measure(deployment.clients(peer, workload), deployment.stats(), length);
-            results.addViolations(peer, run.violations());
-            return metrics;
-        };
         for (Workload workload : workloads) {
             List<Peer> peers = deployment.suite().peers(workload);
             if (!peers.isEmpty()) {
                 log("  " + workload);
-                Rounds.measure(workload, peers, duration, results, turn);
+                Rounds.measure(workload, peers, duration, results, (load, peer, seed, length) -> {
+                    LoadRun run = new LoadRun(load, seed);
+                    Map<Metric, Double> metrics =
+                            run.measure(deployment.clients(peer, workload), deployment.stats(), length);
+                    results.addViolations(peer, run.violations());
+                    return metrics;
+                });
             }
             // Closing a client invalidates compiled code, so the clients stay open unless there are many.
             if (workload == Workload.PODS) {

@@ -160,8 +160,6 @@ final class LoadRun {
             }
             if (workload.names == Workload.Names.SHARED) {
                 hold(reads);
-            } else {
-                Threads.sleep(workload.holdMillis);
             }
         }
         calls.add(reads, arrivalNanos, grantNanos, System.nanoTime());

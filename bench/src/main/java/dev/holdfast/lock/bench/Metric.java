@@ -35,7 +35,8 @@ enum Metric {
         this.heading = heading;
     }
 
-    boolean isBetterIfHigher() {
-        return this == THROUGHPUT || this == COLD_THROUGHPUT || this == PERMITS_IN_USE || this == FAIRNESS;
+    /** Returns whether the metric is a rate of grants, so that a higher value means a faster lock. */
+    boolean isRate() {
+        return this == THROUGHPUT || this == PERMITS_IN_USE;
     }
 }

@@ -79,15 +79,22 @@ public final class NetworkDelay {
             selector.select();
             for (SelectionKey key : selector.selectedKeys()) {
                 if (key.channel() instanceof ServerSocketChannel listener) {
-                    SocketChannel client = listener.accept();
-                    SocketChannel server = SocketChannel.open((InetSocketAddress) key.attachment());
-                    register(client, new Direction(server, true));
-                    register(server, new Direction(client, false));
+                    connect(listener.accept(), (InetSocketAddress) key.attachment());
                 } else {
                     forward((SocketChannel) key.channel(), (Direction) key.attachment());
                 }
             }
             selector.selectedKeys().clear();
+        }
+    }
+
+    private void connect(SocketChannel client, InetSocketAddress address) throws IOException {
+        try {
+            SocketChannel server = SocketChannel.open(address);
+            register(client, new Direction(server, true));
+            register(server, new Direction(client, false));
+        } catch (IOException refused) {
+            client.close();
         }
     }
 

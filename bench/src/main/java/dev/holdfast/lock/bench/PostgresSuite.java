@@ -44,7 +44,6 @@ final class PostgresSuite implements Suite {
     }
 
     private static HikariDataSource pool(LockOptions servers) {
-
         HikariDataSource pool = new HikariDataSource();
         pool.setDataSource(source(servers));
         pool.setMinimumIdle(1);

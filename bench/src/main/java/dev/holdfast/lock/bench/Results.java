@@ -42,7 +42,7 @@ final class Results {
         Metric metric = workload.metrics().get(0);
         Series ours = get(holdfast, workload, metric);
         Series theirs = get(other, workload, metric);
-        return Optional.of(metric.isBetterIfHigher() ? ours.dividedBy(theirs) : theirs.dividedBy(ours))
+        return Optional.of(metric.isRate() ? ours.dividedBy(theirs) : theirs.dividedBy(ours))
                 .filter(ratio -> ratio.min() > 1 || ratio.max() < 1 || ratio.max() <= 2 * ratio.min());
     }
 

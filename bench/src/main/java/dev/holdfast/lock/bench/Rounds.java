@@ -14,7 +14,7 @@ final class Rounds {
 
     private static final int WARM_UP_TURN_LENGTH = 3;
 
-    /** This many turns take a minute, or less in a quick run. */
+    /** The limit of one stage: a minute for each peer, or less in a quick run. */
     private static final int MAX_WARM_UP_TURNS = 33;
 
     /** Runs a workload on one peer. All peers of a round get the same seed. */
@@ -52,5 +52,6 @@ final class Rounds {
                 }
             }
         }
+        cold.forEach(peer -> System.err.println("          the compiler is still busy with " + peer.name()));
     }
 }

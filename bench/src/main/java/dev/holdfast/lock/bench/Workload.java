@@ -5,8 +5,8 @@ import java.util.Locale;
 
 /** A load pattern. The workloads run in this order, so that those of the chart do not depend on the others. */
 enum Workload {
-    /** A few instances with a few callers each, which lock different keys for a short time. */
-    FEW("Peak throughput on free locks", 4, 4, Names.UNIQUE, 2),
+    /** A few instances with a few callers each, which lock different keys as fast as they can. */
+    FEW("Peak throughput on free locks", 4, 4, Names.UNIQUE, 0),
     /** One caller that pauses between calls, so that no processor is saturated. */
     REQUEST("The time that a free lock adds to a request", 1, 1, Names.UNIQUE, 0),
     /** Calls that arrive at random, whether or not earlier calls still wait. */
@@ -28,7 +28,7 @@ enum Workload {
 
     static final List<Workload> CHARTED = List.of(REQUEST, BUSY, FEW);
 
-    /** The rate of {@link #BUSY}. The slowest backend must sustain it on a slow host, or its waits grow with the run. */
+    /** The rate of {@link #BUSY}. If a library cannot sustain it, its waits grow with the length of the turn. */
     static final int ARRIVALS_PER_SECOND = 50;
 
     /** The share of the calls of {@link #READS} that read. */
@@ -70,9 +70,18 @@ enum Workload {
         return this == REQUEST || this == SINGLE ? 5 : 0;
     }
 
-    /** Returns the workloads of the warm-up. Under a light load, the compiler is idle long before the code is compiled. */
+    /**
+     * Returns the stages of the warm-up, each of which ends with a turn in which the compiler is quiet. Under a light
+     * load alone, the compiler would be idle long before the code is compiled.
+     */
     List<Workload> warmUps() {
-        return this == BUSY || pauseMillis() > 0 ? List.of(FEW, this) : List.of(this);
+        return switch (this) {
+            case BUSY -> List.of(FEW, PODS, BUSY);
+            case REQUEST, SINGLE -> List.of(FEW, this);
+            // A long compilation counts only when it ends, so one quiet turn proves little where most code is new.
+            case FEW, REPLICATED -> List.of(this, this, this);
+            default -> List.of(this);
+        };
     }
 
     int rounds() {
@@ -94,7 +103,7 @@ enum Workload {
     List<Metric> metrics() {
         return switch (this) {
             case REQUEST, SINGLE -> List.of(Metric.CALL_P50, Metric.WAIT_P50);
-            case BUSY -> List.of(Metric.WAIT_P99, Metric.WAIT_P50);
+            case BUSY -> List.of(Metric.WAIT_P99, Metric.WAIT_P50, Metric.THROUGHPUT);
             case PODS -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99, Metric.FAIRNESS);
             case PERMITS -> List.of(Metric.PERMITS_IN_USE, Metric.WAIT_P99, Metric.FAIRNESS);
             case READS -> List.of(Metric.THROUGHPUT, Metric.WRITER_P99, Metric.READER_P99);

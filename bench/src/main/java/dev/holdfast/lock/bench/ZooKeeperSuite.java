@@ -88,6 +88,8 @@ final class ZooKeeperSuite implements Suite {
                 Node.of("zookeeper", "zookeeper:3.9", 2181, Ready.answering("srvr", "Zookeeper version"), container -> {
                     container.withEnv("ZOO_MAX_CLIENT_CNXNS", "0");
                     container.withEnv("ZOO_4LW_COMMANDS_WHITELIST", "srvr,mntr");
+                    // The server would delete one workload's empty containers during a later one.
+                    container.withEnv("SERVER_JVMFLAGS", "-Dznode.container.checkIntervalMs=86400000");
                 }));
     }
 

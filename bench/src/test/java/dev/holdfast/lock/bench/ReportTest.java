@@ -54,8 +54,8 @@ class ReportTest {
     @Test
     void aWhiskerBeyondTheAxisEndsInAnArrow() {
         assertThat(chartOf(Series.of(1.5, 1.5, 2), Series.of(0.6, 0.6, 0.5))).doesNotContain("class=\"clipped\"");
-        assertThat(chartOf(Series.of(1.5, 1.5, 2.5), Series.of(0.6, 0.6, 0.4)))
-                .containsSubsequence("class=\"clipped\"", " l5 ", "class=\"clipped\"", " l-5 ");
+        assertThat(chartOf(Series.of(1.5, 50, 60), Series.of(0.6, 0.6, 0.2)))
+                .containsSubsequence("class=\"clipped\"", " l5 ", "&gt;10×", "class=\"clipped\"", " l-5 ");
     }
 
     private static String chartOf(Series free, Series contended) {
