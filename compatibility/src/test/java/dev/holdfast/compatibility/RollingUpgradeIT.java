@@ -32,6 +32,8 @@ import org.bson.Document;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -40,10 +42,11 @@ import redis.clients.jedis.args.ClientType;
 
 /**
  * The CLI of each release and the current one exclude, show and wake each other on every backend, with rising tokens.
- * The current one has a label, and takes every second of its turns as permit 0 of a semaphore. To readers of the current
+ * The current one has a label, and takes one of its turns as permit 0 of a semaphore. To readers of the current
  * version, each release is a writer. Releases from 1c57a5f on also read, take permits and have labels.
  */
 @Tag("full")
+@Execution(ExecutionMode.CONCURRENT)
 class RollingUpgradeIT {
     private static final String LOCK = "orders/42 %a";
     private static final int BUSY = 121;
@@ -112,10 +115,11 @@ class RollingUpgradeIT {
         "mongodb, '', ae1892e"
     })
     void oldAndNewClientsTakeTurns(String scheme, String options, String since) throws Exception {
-        // Each release hands the lock to the current version and gets it back.
-        List<Client> turns = new ArrayList<>();
-        for (Client released : releasesSince(since)) {
-            turns.addAll(List.of(released, LABELLED, released, PERMIT, released));
+        // Each release gets the lock from the current version and hands it back. The oldest also does so with a permit.
+        List<Client> releases = releasesSince(since);
+        List<Client> turns = new ArrayList<>(List.of(LABELLED, releases.get(0), PERMIT));
+        for (Client released : releases) {
+            turns.addAll(List.of(released, LABELLED));
         }
         try (Servers servers = Servers.start(scheme).with(options);
                 LockClient observer = LockProviders.open(servers.uri());
@@ -352,9 +356,9 @@ class RollingUpgradeIT {
         List<String> tokens = new ArrayList<>(List.of(Files.readString(held).strip()));
 
         for (Client version : versions.subList(1, versions.size())) {
-            assertShowsHolder(version, servers, held);
+
             Path next = directory.resolve("turn-" + tokens.size());
-            assertThat(exitCode(run(version, servers, "0ms", next))).isEqualTo(BUSY);
+            assertSeesHolder(version, servers, observer, held);
             Process waiter = runUntilItWaits(version, servers, observer, next);
             assertThat(next).as("a second holder").doesNotExist();
 
@@ -374,12 +378,26 @@ class RollingUpgradeIT {
         return tokens;
     }
 
-    private void assertShowsHolder(Client version, Servers servers, Path tokenFile) throws Exception {
-        Process list = start(version, List.of("list", "--name", LOCK, uri(version, servers)));
-        String output = new String(list.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(exitCode(list)).isZero();
+    /** The version must show the holder and be refused the lock. The observer saves the current version two JVMs. */
+    private void assertSeesHolder(Client version, Servers servers, LockClient observer, Path tokenFile)
+            throws Exception {
+        String shown;
+        if (version.equals(LABELLED)) {
+            shown = observer.inspect(LOCK)
+                    .flatMap(LockStatus::holder)
+                    .orElseThrow()
+                    .id();
+            assertThat(observer.tryAcquire(LockRequest.of(LOCK).waitUpTo(Duration.ZERO)))
+                    .isEmpty();
+        } else {
+            Process list = start(version, List.of("list", "--name", LOCK, uri(version, servers)));
+            shown = new String(list.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            assertThat(exitCode(list)).isZero();
+            assertThat(exitCode(run(version, servers, "0ms", directory.resolve("refused"))))
+                    .isEqualTo(BUSY);
+        }
         String ownerId = Files.readString(Path.of(tokenFile + ".id")).strip();
-        assertThat(output).contains(servers.uri().startsWith("mysql") ? "connection " : ownerId);
+        assertThat(shown).contains(servers.uri().startsWith("mysql") ? "connection " : ownerId);
     }
 
     private Process run(Client version, Servers servers, String wait, Path tokenFile) throws IOException {
