@@ -35,15 +35,15 @@ import org.junit.jupiter.api.io.TempDir;
  * The checks must record evidence of two holders or of tokens out of order for the {@link UnsafeDefects}, and for no
  * other defect.
  *
- * <p>The quick profile runs each defect against its expected failures only. The full profile runs it against all checks
- * and rejects unexpected failures. Two system properties narrow a run with a regular expression that must match the
- * whole name: {@code holdfast.kill} selects defects, and {@code holdfast.kill.checks} selects checks.
+ * <p>Each defect runs against the checks that it is expected to fail, because all pairs take hours. Two system
+ * properties take a regular expression that must match the whole name: {@code holdfast.kill} selects defects, and
+ * {@code holdfast.kill.checks} selects the checks to run instead, whose unexpected failures are rejected. Use them to
+ * run a new check against all defects, or a new defect against all checks.
  */
 @Tag("full")
 class KillMatrixIT {
     private static final ThreadLocal<Saboteur> CURRENT = new ThreadLocal<>();
 
-    private static final boolean FULL = Profile.current() == Profile.FULL;
     private static final String DEFECT_FILTER = System.getProperty("holdfast.kill", "");
     private static final String CHECK_FILTER = System.getProperty("holdfast.kill.checks", "");
     private static final int PROCESSORS = Runtime.getRuntime().availableProcessors();
@@ -188,7 +188,7 @@ class KillMatrixIT {
     }
 
     private static Collection<String> checksFor(Set<String> mayFail) {
-        return FULL ? CheckRunner.allChecks() : mayFail;
+        return CHECK_FILTER.isEmpty() ? mayFail : CheckRunner.allChecks();
     }
 
     private static boolean isSelected(String check) {
