@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK on a single member. */
 @Tag("full")
+@Tag("variant")
 class EtcdSingleMemberTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK on a server without replication. */
 @Tag("full")
+@Tag("variant")
 class MongoStandaloneTckIT extends LockProviderTck {
     @Override
     protected Harness harness() throws Exception {

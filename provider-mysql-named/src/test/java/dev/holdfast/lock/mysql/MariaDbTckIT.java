@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK on the oldest supported MariaDB. The harness finds leftover locks in {@code performance_schema}. */
 @Tag("full")
+@Tag("variant")
 class MariaDbTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

@@ -41,7 +41,7 @@ class MySqlExtraTckRunsIT {
         try (LauncherSession session = LauncherFactory.openSession()) {
             var request = LauncherDiscoveryRequestBuilder.request()
                     .selectors(selectClass(tck))
-                    .configurationParameter("holdfast.profile", System.getProperty("holdfast.profile", "quick"))
+                    .configurationParameter("holdfast.profile", "gate")
                     .build();
             session.getLauncher().execute(request, new TestExecutionListener() {
                 @Override

@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK with {@code fencing=none}. */
 @Tag("full")
+@Tag("variant")
 class MySqlWithoutTokensTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK through PgBouncer in transaction mode, without its support for prepared statements. */
 @Tag("full")
+@Tag("variant")
 class PgBouncerTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

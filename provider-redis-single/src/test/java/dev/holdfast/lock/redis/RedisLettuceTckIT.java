@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK on a server without persistence, through an application's Lettuce client. */
 @Tag("full")
+@Tag("variant")
 class RedisLettuceTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

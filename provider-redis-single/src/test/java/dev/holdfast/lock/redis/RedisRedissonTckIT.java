@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK on a server without persistence, through an application's Redisson client. */
 @Tag("full")
+@Tag("variant")
 class RedisRedissonTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

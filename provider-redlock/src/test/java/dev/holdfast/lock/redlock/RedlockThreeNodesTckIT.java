@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK on the smallest setup: three servers, each with {@code appendfsync always}. */
 @Tag("full")
+@Tag("variant")
 class RedlockThreeNodesTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {

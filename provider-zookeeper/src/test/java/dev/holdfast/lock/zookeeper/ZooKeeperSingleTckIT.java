@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK against a standalone server. */
 @Tag("full")
+@Tag("variant")
 class ZooKeeperSingleTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {
