@@ -2,7 +2,8 @@
 #   -v only="A B"  the parts and provider modules to run; empty: all
 #   -v tiers="A B" the tiers to run
 # Prints these lines:
-#   run MODULE CLASS QUALIFIED_NAME  a test class that is selected
+#   run MODULE CLASS FULL_NAME PART  a test class that is selected
+#   build DIRECTORY                  a module that has such a class
 #   omit MODULE CLASS                a test class that is not
 #   full MODULE CLASS                a selected class that has tests with the tag full
 #   slow|lint MODULE CLASS           a selected class with that tag, if the run includes such tests
@@ -20,7 +21,7 @@ function part_of(test,    i) {
 }
 
 FILENAME == ARGV[1] {
-  if (NF == 2 && !/^#/) { part[++parts] = $1; pattern[parts] = $2 }
+  if (NF == 3 && !/^#/) { part[++parts] = $1; pattern[parts] = $3 }
   next
 }
 
@@ -30,14 +31,16 @@ FILENAME == ARGV[2] {
 }
 
 FNR == 1 {
-  module = FILENAME; sub(/\/src\/test\/.*/, "", module); sub(/.*\//, "", module)
+  directory = FILENAME; sub(/\/src\/test\/.*/, "", directory); sub(/^[.]\//, "", directory)
+  module = directory; sub(/.*\//, "", module)
   qualified = FILENAME; sub(/.*\/src\/test\/java\//, "", qualified); sub(/[.]java$/, "", qualified); gsub(/\//, ".", qualified)
   class = qualified; sub(/.*[.]/, "", class)
   runs = tagged = 0
   if (class !~ /(Test|IT)$/) next
   runs = (part_of(module "/" class) in selected) || (module in selected) || only == ""
   if (runs && class ~ /IT$/) running[module] = 1
-  if (runs) print "run", module, class, qualified
+  if (runs && !built[directory]++) print "build", directory
+  if (runs) print "run", module, class, qualified, part_of(module "/" class)
   else print "omit", module, class
 }
 

@@ -10,7 +10,7 @@
 # Prints each problem, then "N passed, N failed, N skipped"; exits with 1 if there was a problem.
 
 FILENAME == ARGV[1] {
-  if ($1 == "run") running[$2] = 1
+  if ($1 == "run") { running[$2] = 1; part[$2, $3] = $5 }
   if ($1 == "run" && (tiers == "unit" || index(untested, " " $2 " ")) && $3 ~ /Test$/) minimum[$2, "*"] = 1
   if ($1 == "omit") omitted[$2, "*"] = omitted[$2, $3] = 1
   if ($1 == "full" && tiers == "full") minimum[$2, $3] = 0
@@ -75,7 +75,7 @@ function command_for_class(    options) {
   options = " -pl " directory " -am" (tiers == "full" ? " -Dholdfast.profile=full" : "") " -Dsurefire.failIfNoSpecifiedTests=false"
   if (FILENAME ~ /surefire-reports/) return "mvn test" options (((module, class) in linted) ? " -Plint" : "") " -Dtest=" class
   # Without the releases and applications that ./verify builds, these tests are skipped.
-  if (tiers == "full" && module == "compatibility") return "./verify --full compatibility"
+  if (tiers == "full" && part[module, class] ~ /upgrades|consumers/) return "./verify --full " part[module, class]
   return variables "mvn verify" options " -Dfailsafe.failIfNoSpecifiedTests=false -Dtest=none -Dit.test=" class
 }
 

@@ -142,6 +142,15 @@ class VerifyScriptTest {
     }
 
     @Test
+    void onlyTheLastPartBuildsAndLintsEveryModule() throws Exception {
+        source("cli", "RunTest", "passes");
+        verify(0, "--full", "etcd-tck", "tck-itself");
+        verify(0, "--full", "rest");
+        assertThat(calls("mvn ").get(0)).contains("-pl provider-etcd,tck -am -P!lint");
+        assertThat(calls("mvn ").get(1)).doesNotContain("-pl", "lint");
+    }
+
+    @Test
     void removesOfficialTagsAndSupersededStandIns() throws Exception {
         write(
                 "label=dev.holdfast.stand-in",
