@@ -322,13 +322,13 @@ final class SharedDefects {
                 Saboteur.of(
                         "loses readers when a node is lost",
                         ForgetsReaders::new,
-                        "while the reader",
+                        "two holders: the reader",
                         "G1_underNodeLoss",
                         EXCLUSION),
                 Saboteur.of(
                         "loses readers when the leader is frozen",
                         ForgetsReaders::new,
-                        "while the reader",
+                        ", shared, HELD",
                         "G1_leaderIsFrozenForLongerThanALease",
                         EXCLUSION));
     }
