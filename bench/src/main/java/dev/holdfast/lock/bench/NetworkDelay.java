@@ -3,6 +3,7 @@ package dev.holdfast.lock.bench;
 import dev.holdfast.lock.LockOptions;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
@@ -48,7 +49,7 @@ public final class NetworkDelay {
             if (port == null) {
                 throw new IOException("The proxy for " + host + " did not start; its error is above");
             }
-            addresses.add(new InetSocketAddress("127.0.0.1", Integer.parseInt(port)));
+            addresses.add(new InetSocketAddress(InetAddress.getLoopbackAddress(), Integer.parseInt(port)));
         }
         return new Proxy(process, addresses);
     }
@@ -69,7 +70,8 @@ public final class NetworkDelay {
 
     private int listenFor(InetSocketAddress server) throws IOException {
         InetSocketAddress resolved = new InetSocketAddress(server.getHostString(), server.getPort());
-        ServerSocketChannel listener = ServerSocketChannel.open().bind(new InetSocketAddress("127.0.0.1", 0), 1024);
+        ServerSocketChannel listener =
+                ServerSocketChannel.open().bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 1024);
         listener.configureBlocking(false).register(selector, SelectionKey.OP_ACCEPT, resolved);
         return listener.socket().getLocalPort();
     }

@@ -222,8 +222,8 @@ class BenchTest {
         try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             NetworkDelay.Proxy proxy =
                     NetworkDelay.start(List.of((InetSocketAddress) listener.getLocalSocketAddress()));
-            try (Socket client =
-                    new Socket("127.0.0.1", proxy.addresses().get(0).getPort())) {
+            try (Socket client = new Socket(
+                    InetAddress.getLoopbackAddress(), proxy.addresses().get(0).getPort())) {
                 try (Socket server = listener.accept()) {
                     for (int message = 0; message < 50; message++) {
                         long start = System.nanoTime();
