@@ -14,8 +14,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
@@ -200,21 +198,20 @@ class BenchTest {
     @Test
     void aStalledLockDelaysTheCallsThatNoThreadHasStarted() throws Exception {
         AtomicLong calls = new AtomicLong();
-        CompletableFuture<Boolean> stall = new CompletableFuture<>();
         Peer.Client stalled = new Peer.Client(
                 name -> {
                     calls.incrementAndGet();
-                    stall.completeOnTimeout(true, 4, TimeUnit.SECONDS).get();
+                    Threads.sleep(2_000);
                     return () -> {};
                 },
                 () -> {});
 
-        // All calls arrive within 3 s, and most of them find their thread blocked.
+        // A thread's second call arrives about 1.3 s after its first, so it starts 0.7 s late.
         Map<Metric, Double> metrics =
-                new LoadRun(Workload.BUSY, 0).measure(List.of(stalled), new MemorySuite(), Duration.ofMillis(2_500));
+                new LoadRun(Workload.BUSY, 0).measure(List.of(stalled), new MemorySuite(), Duration.ofMillis(1_500));
 
-        assertThat(calls).hasValue(3L * Workload.ARRIVALS_PER_SECOND);
-        assertThat(metrics.get(Metric.WAIT_P50)).isGreaterThan(1_000);
+        assertThat(calls).hasValue(90);
+        assertThat(metrics.get(Metric.WAIT_P99)).isGreaterThan(2_300);
     }
 
     @Test
