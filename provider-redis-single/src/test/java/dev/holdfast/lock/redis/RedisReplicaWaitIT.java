@@ -97,6 +97,10 @@ class RedisReplicaWaitIT {
                 () -> primary.info("replication").get("connected_slaves").equals("0"));
     }
 
+    private static boolean replicaLoads() {
+        return replica.info("persistence").get("loading").equals("1");
+    }
+
     private static long lockCount() {
         try (Jedis admin = primary.admin()) {
             return admin.keys("holdfast:lock:*").size();
@@ -203,11 +207,14 @@ class RedisReplicaWaitIT {
                         () -> primary.info("replication")
                                 .getOrDefault("slave0", "")
                                 .contains("state=online"));
+                Wait.until("the replica loads", RedisReplicaWaitIT::replicaLoads);
 
                 assertThat(clients.open(primary.uri() + AUTO).tryAcquire(X)).isPresent();
-                assertThat(replica.info("persistence")).containsEntry("loading", "1");
+                assertThat(replicaLoads()).isTrue();
             } finally {
                 loading.configSet("key-load-delay", "0");
+                // A server that loads would refuse the next test's REPLICAOF.
+                Wait.until("the replica has loaded", () -> !replicaLoads());
             }
         }
     }
