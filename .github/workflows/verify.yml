@@ -87,6 +87,8 @@ jobs:
             options: --gate --published-ports
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the gate builds the latest release
       - uses: actions/setup-java@v4
         with:
           distribution: temurin

@@ -9,6 +9,7 @@ import java.util.List;
 /** The released commits, and the CLI jars that {@code compatibility/build-release} builds from them. */
 final class Releases {
     static final List<String> ALL = List.of("584b18c", "d6de9ce", "1c57a5f", "ae1892e", "40cac1e", "1a5e13c");
+    static final String LATEST = ALL.get(ALL.size() - 1);
 
     private Releases() {}
 
@@ -22,7 +23,11 @@ final class Releases {
         String paths = System.getenv("HOLDFAST_RELEASED_JAR");
         assumeTrue(paths != null, "HOLDFAST_RELEASED_JAR is not set; compatibility/build-release prints its value");
         String[] jars = paths.split(File.pathSeparator, -1);
-        assertThat(jars).as("HOLDFAST_RELEASED_JAR, with the jars of " + ALL).hasSameSizeAs(ALL);
-        return jars[ALL.indexOf(release)];
+        // The list ends with the latest release, and may leave out the oldest ones.
+        List<String> needed = since(release);
+        assertThat(jars)
+                .as("HOLDFAST_RELEASED_JAR, with the jars of " + needed)
+                .hasSizeBetween(needed.size(), ALL.size());
+        return jars[jars.length - needed.size()];
     }
 }

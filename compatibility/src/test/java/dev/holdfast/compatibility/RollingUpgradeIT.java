@@ -45,7 +45,6 @@ import redis.clients.jedis.args.ClientType;
  * The current one has a label, and takes one of its turns as permit 0 of a semaphore. To readers of the current
  * version, each release is a writer. Releases from 1c57a5f on also read, take permits and have labels.
  */
-@Tag("full")
 @Execution(ExecutionMode.CONCURRENT)
 class RollingUpgradeIT {
     private static final String LOCK = "orders/42 %a";
@@ -98,7 +97,20 @@ class RollingUpgradeIT {
         processes.forEach(Process::destroy);
     }
 
+    /** The gate runs only this test, one backend at a time, so that a slow machine starts each JVM in time. */
+    @Execution(ExecutionMode.SAME_THREAD)
+    @ParameterizedTest
+    @ValueSource(strings = {"redis", "redis-cluster", "redlock", "zookeeper", "etcd", "mysql", "postgresql", "mongodb"})
+    void theLatestReleaseAndThisVersionTakeTurns(String scheme) throws Exception {
+        Client latest = releasesSince(Releases.LATEST).get(0);
+        try (Servers servers = Servers.start(scheme);
+                LockClient observer = LockProviders.open(servers.uri())) {
+            takeTurns(servers, observer, List.of(LABELLED, latest, LABELLED));
+        }
+    }
+
     /** The last column is the first release that has the backend. */
+    @Tag("full")
     @ParameterizedTest
     @CsvSource({
         "redis, '', 584b18c",
@@ -124,17 +136,13 @@ class RollingUpgradeIT {
         try (Servers servers = Servers.start(scheme).with(options);
                 LockClient observer = LockProviders.open(servers.uri());
                 Lease otherPermit = observer.acquire(OTHER_PERMIT)) {
-            List<String> tokens = takeTurns(servers, observer, turns);
+            takeTurns(servers, observer, turns);
             otherPermit.ensureHeld();
-            if (!scheme.equals("redlock")) {
-                assertThat(tokens.stream().map(Long::valueOf).toList())
-                        .isSorted()
-                        .doesNotHaveDuplicates();
-            }
         }
     }
 
     /** The last column is the number of readers, out of two, that a tool from before 1c57a5f revokes in one call. */
+    @Tag("full")
     @ParameterizedTest
     @CsvSource({
         "redis, 584b18c, 2",
@@ -165,6 +173,7 @@ class RollingUpgradeIT {
         }
     }
 
+    @Tag("full")
     @ParameterizedTest
     @ValueSource(strings = {"redis", "redis-cluster", "zookeeper", "etcd", "postgresql"})
     void oldAndNewReadersShareALock(String scheme) throws Exception {
@@ -200,6 +209,7 @@ class RollingUpgradeIT {
         }
     }
 
+    @Tag("full")
     @ParameterizedTest
     @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "postgresql", "mongodb"})
     void oldAndNewClientsShareThePermitsOfASemaphore(String scheme) throws Exception {
@@ -226,6 +236,7 @@ class RollingUpgradeIT {
     }
 
     /** The released CLI stands in for the ShedLock adapter of its release, which the CLI's jar does not contain. */
+    @Tag("full")
     @ParameterizedTest
     @ValueSource(strings = {"job:extension-1", "job:extension-2"})
     void anOldExtensionLockKeepsANewTaskFromStarting(String name) throws Exception {
@@ -348,15 +359,14 @@ class RollingUpgradeIT {
                 .toList();
     }
 
-    /** Passes the lock from each version to the next, and returns their tokens. */
-    private List<String> takeTurns(Servers servers, LockClient observer, List<Client> versions) throws Exception {
+    /** Passes the lock from each version to the next, and checks that their tokens rise. */
+    private void takeTurns(Servers servers, LockClient observer, List<Client> versions) throws Exception {
         Path held = directory.resolve("first");
         Process holder = run(versions.get(0), servers, "60s", held);
         assertThat(isGranted(held, Duration.ofMinutes(1))).as("first grant").isTrue();
         List<String> tokens = new ArrayList<>(List.of(Files.readString(held).strip()));
 
         for (Client version : versions.subList(1, versions.size())) {
-
             Path next = directory.resolve("turn-" + tokens.size());
             assertSeesHolder(version, servers, observer, held);
             Process waiter = runUntilItWaits(version, servers, observer, next);
@@ -375,7 +385,9 @@ class RollingUpgradeIT {
         }
         Files.delete(held);
         assertThat(exitCode(holder)).isZero();
-        return tokens;
+        if (!servers.uri().startsWith("redlock")) {
+            assertThat(tokens.stream().map(Long::valueOf).toList()).isSorted().doesNotHaveDuplicates();
+        }
     }
 
     /** The version must show the holder and be refused the lock. The observer saves the current version two JVMs. */

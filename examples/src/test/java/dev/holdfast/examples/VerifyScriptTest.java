@@ -151,6 +151,23 @@ class VerifyScriptTest {
     }
 
     @Test
+    void theGateBuildsOnlyTheLatestRelease() throws Exception {
+        source("compatibility", "RollingUpgradeIT", "passes");
+        write(".ci/servers");
+        script("compatibility/build-release", "echo \"releases [$*]\" >>calls");
+        verify(0);
+        verify(0, "etcd");
+        verify(0, "--gate");
+        verify(0, "--full", "upgrades");
+        assertThat(calls("releases ")).containsExactly("[--latest]", "[]");
+
+        script("compatibility/build-release", "exit 1");
+        write("calls");
+        verify(1, "--gate");
+        assertThat(calls("mvn ")).isEmpty();
+    }
+
+    @Test
     void removesOfficialTagsAndSupersededStandIns() throws Exception {
         write(
                 "label=dev.holdfast.stand-in",
