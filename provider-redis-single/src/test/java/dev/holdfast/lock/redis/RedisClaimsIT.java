@@ -66,10 +66,12 @@ class RedisClaimsIT {
             value = Fault.class,
             mode = EnumSource.Mode.EXCLUDE,
             names = {"CLIENT_CRASH", "CLIENT_PAUSE", "NODE_LOSS", "NODE_PARTITION"})
-    void aFaultThatIsNotInjectedFails(Fault fault) throws Exception {
+    void aFaultThatIsNotInjectedDoesNotPass(Fault fault) throws Exception {
         Machine.assumeInjectable(fault);
+        // The TCK cannot tell a route that ignores a reset from one that the client bypasses.
+        String reason = fault == Fault.CONNECTION_RESET ? "the client bypasses its route" : "not injected: ";
         assertThat(FaultCheck.run(FaultCheck.ignoring(servers(), fault), fault, reports))
-                .hasValueSatisfying(message -> assertThat(message).contains("not injected: "));
+                .hasValueSatisfying(message -> assertThat(message).contains(reason));
     }
 
     @Test

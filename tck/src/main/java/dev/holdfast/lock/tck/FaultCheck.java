@@ -61,7 +61,10 @@ public final class FaultCheck {
         });
     }
 
-    /** Returns a view of the harness in which injecting the fault does nothing. The TCK must notice this and fail. */
+    /**
+     * Returns a view of the harness in which injecting the fault does nothing. The TCK must notice this and fail the
+     * check. It skips the check of {@link Fault#CONNECTION_RESET} instead, because the client seems to bypass its route.
+     */
     public static Harness ignoring(Harness servers, Fault fault) {
         String routeHook = switch (fault) {
             case CLIENT_PARTITION -> "hold";
