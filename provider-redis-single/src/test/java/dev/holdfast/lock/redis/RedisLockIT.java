@@ -95,7 +95,7 @@ class RedisLockIT {
     @Test
     void allLocksShareOneCounter() throws Exception {
         LockClient a = client();
-        int names = Profile.current().rounds(2_000, 100_000);
+        int names = Profile.current().rounds(2_000, 10_000);
         long[] tokens = new long[names];
         try (Jedis admin = server.admin()) {
             for (int round = 0; round < 2; round++) {

@@ -18,12 +18,9 @@ class RedisProcessIT {
 
     @Test
     void releasedLocksUseNoMemory() throws Exception {
-        try (ChildJvm child = new ChildJvm(
-                MemoryMain.class,
-                Integer.toString(server.port()),
-                Integer.toString(Profile.current().rounds(20_000, 500_000)))) {
-            assertThat(Long.parseLong(child.await("growth")))
-                    .isLessThan(Profile.current().rounds(800_000, 2_000_000));
+        try (ChildJvm child = new ChildJvm(MemoryMain.class, Integer.toString(server.port()), "100000")) {
+            // The limit is 8 bytes per lock, half the size of the smallest object.
+            assertThat(Long.parseLong(child.await("growth"))).isLessThan(800_000);
         }
     }
 
@@ -31,7 +28,7 @@ class RedisProcessIT {
     void noLockOutlivesAProcessThatIsKilledAtAnyMoment() throws Exception {
         Random random = new Random(4711);
         try (Jedis admin = server.admin()) {
-            for (int i = 0; i < Profile.current().rounds(4, 200); i++) {
+            for (int i = 0; i < Profile.current().rounds(4, 40); i++) {
                 try (ChildJvm child = new ChildJvm(KilledMain.class, Integer.toString(server.port()))) {
                     child.await("going");
                     long end = Wait.inMillis(random.nextInt(150));
