@@ -19,7 +19,7 @@ class RedisProcessIT {
     @Test
     void releasedLocksUseNoMemory() throws Exception {
         try (ChildJvm child = new ChildJvm(MemoryMain.class, Integer.toString(server.port()), "100000")) {
-            // The limit is 8 bytes per lock, half the size of the smallest object.
+            // The limit is 10 bytes per measured lock, less than the smallest object.
             assertThat(Long.parseLong(child.await("growth"))).isLessThan(800_000);
         }
     }
