@@ -7,6 +7,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Checks that trouble in the holder's own process costs it no lock unnoticed. */
 @Tag("full")
+@Tag("alone")
 class EtcdHolderScenarioIT {
     @ParameterizedTest
     @EnumSource(HolderScenario.class)

@@ -7,6 +7,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the holder scenarios with the default limits, so eight waiters wait at the server and the others poll. */
 @Tag("full")
+@Tag("alone")
 class MySqlHolderScenariosIT {
     @ParameterizedTest
     @EnumSource

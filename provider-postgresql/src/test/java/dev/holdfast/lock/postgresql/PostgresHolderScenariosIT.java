@@ -8,6 +8,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the holder scenarios. */
 @Tag("full")
+@Tag("alone")
 class PostgresHolderScenariosIT extends SchemaPerTest {
     @ParameterizedTest
     @EnumSource

@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that trouble in the holder's own process does not cost it a lock unnoticed. */
+@Tag("alone")
 class RedisHolderIT {
     private final TestServer server = TestServer.shared();
     private final List<ApplicationClient> applications = new ArrayList<>();

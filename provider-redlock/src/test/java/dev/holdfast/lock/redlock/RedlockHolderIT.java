@@ -14,6 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Trouble in the holder's own process does not cost it a lock unnoticed. */
 @Tag("full")
+@Tag("alone")
 class RedlockHolderIT extends SharedNodes {
     @BeforeAll
     static void start() {

@@ -7,6 +7,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests that trouble in the holder's own process costs it no lock unnoticed. */
 @Tag("full")
+@Tag("alone")
 class ZooKeeperHolderScenarioIT {
     @ParameterizedTest
     @EnumSource(HolderScenario.class)
