@@ -14,7 +14,10 @@ class ZooKeeperHolderScenarioIT {
     void holderSurvives(HolderScenario scenario) throws Exception {
         // The scenario leaves its znodes behind.
         try (Ensemble server = Ensemble.start(1)) {
-            scenario.assertSurvived("zookeeper://" + server.servers() + "?session-timeout=6s");
+            // The rival keeps the default session, as it keeps the default lease on the other backends. With the short
+            // one, it would have about two seconds to renew 10,000 locks in the JVM that the waiters saturate.
+            String uri = "zookeeper://" + server.servers();
+            scenario.assertSurvived(uri + "?session-timeout=6s", uri);
         }
     }
 }

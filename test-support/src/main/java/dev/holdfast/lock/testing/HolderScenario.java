@@ -28,9 +28,14 @@ public enum HolderScenario {
 
     /** Runs the scenario against the servers at this URI, which must allow a lease of six seconds. */
     public void assertSurvived(String uri) throws IOException, InterruptedException {
+        assertSurvived(uri, uri);
+    }
+
+    /** Runs the scenario with another URI for the client that holds the 10,000 locks of {@link #MANY_WAITERS}. */
+    public void assertSurvived(String uri, String rivalUri) throws IOException, InterruptedException {
         Jvm.at(javaHome())
                 .with(jvmOption)
-                .main(HolderScenarioMain.class, name(), uri)
+                .main(HolderScenarioMain.class, name(), uri, rivalUri)
                 .run();
     }
 

@@ -30,11 +30,9 @@ final class HolderScenarioMain {
     private static volatile boolean carrierIsBusy;
 
     private final String prefix = UUID.randomUUID() + "/";
-    private final String uri;
     private final LockClient client;
 
     private HolderScenarioMain(String uri) {
-        this.uri = uri;
         this.client = LockProviders.open(uri);
     }
 
@@ -45,7 +43,7 @@ final class HolderScenarioMain {
             switch (HolderScenario.valueOf(arguments[0])) {
                 case FULL_HEAP -> main.fullHeap();
                 case STARVED_CARRIER -> main.starvedCarrier();
-                case MANY_WAITERS -> main.manyWaiters();
+                case MANY_WAITERS -> main.manyWaiters(arguments[2]);
             }
             status = 0;
         } catch (Throwable e) {
@@ -134,8 +132,8 @@ final class HolderScenarioMain {
         }
     }
 
-    private void manyWaiters() throws Exception {
-        LockClient rival = LockProviders.open(uri);
+    private void manyWaiters(String rivalUri) throws Exception {
+        LockClient rival = LockProviders.open(rivalUri);
         List<Lease> taken = new ArrayList<>();
         for (int i = 0; i < WAITERS; i++) {
             taken.add(rival.acquire(LockRequest.of(prefix + "name-" + i).waitUpTo(PATIENCE)));
@@ -153,6 +151,7 @@ final class HolderScenarioMain {
         start.countDown();
         assertStaysHeld(unrelated);
         assertStaysHeld(unrelated);
+        taken.forEach(Lease::ensureHeld);
         assertThat(waiters).noneMatch(CompletableFuture::isDone);
         taken.get(0).release();
         assertThat(waiters.get(0)).succeedsWithin(PATIENCE);
