@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /**
  * Races the release, renewal, loss and closing of one lease in the orders that Lincheck finds. The lease is never held
@@ -44,15 +46,22 @@ class LeaseRacesIT {
         LOGGER.setLevel(null);
     }
 
+    /** Lincheck reads every object that a lease reaches, and cannot read the pool behind one of JUnit's workers. */
     @Test
+    @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void allAgreeAfterEveryInterleaving() {
         new ModelCheckingOptions()
+                // By default, Lincheck takes the scan of a HashMap's 16 buckets for a spin loop. It then always switches
+                // threads inside the same critical section, and reports the thread that waits for it as a livelock.
+                .loopIterationsBeforeThreadSwitch(20)
+                .loopBound(200)
                 .threads(2)
                 .actorsBefore(0)
                 .actorsPerThread(2)
                 .actorsAfter(1)
-                .iterations(40)
-                .invocationsPerIteration(200)
+                // An invocation that closes the client takes up to a second, mostly in Lincheck's tracking of objects.
+                .iterations(20)
+                .invocationsPerIteration(30)
                 .check(Races.class);
     }
 
