@@ -51,8 +51,8 @@ class LeaseRacesIT {
     @Timeout(value = 10, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void allAgreeAfterEveryInterleaving() {
         new ModelCheckingOptions()
-                // By default, Lincheck takes the scan of a HashMap's 16 buckets for a spin loop. It then always switches
-                // threads inside the same critical section, and reports the thread that waits for it as a livelock.
+                // By default, Lincheck takes the scan of a HashMap's 16 buckets for a spin loop. It then always
+                // switches threads inside one critical section, and reports a livelock of the waiting thread.
                 .loopIterationsBeforeThreadSwitch(20)
                 .loopBound(200)
                 .threads(2)
