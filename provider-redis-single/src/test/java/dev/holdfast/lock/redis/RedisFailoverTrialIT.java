@@ -28,6 +28,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -64,9 +65,18 @@ class RedisFailoverTrialIT {
         }
     }
 
-    @ParameterizedTest
-    @EnumSource(names = {"SENTINEL", "CLUSTER"})
-    void aStalledReplicaIsPromotedAndNoLockIsGrantedTwice(RedisTopology topology) throws Exception {
+    @Test
+    void sentinelPromotesAStalledReplicaAndNoLockIsGrantedTwice() throws Exception {
+        promoteAStalledReplica(RedisTopology.SENTINEL);
+    }
+
+    @Test
+    @Tag("full")
+    void aClusterPromotesAStalledReplicaAndNoLockIsGrantedTwice() throws Exception {
+        promoteAStalledReplica(RedisTopology.CLUSTER);
+    }
+
+    private void promoteAStalledReplica(RedisTopology topology) throws Exception {
         start(topology);
         add(CONTROL, open(CONTROL, "wait-replicas=0"), "", UnaryOperator.identity());
         deployment.stallReplication(primary, key("x"));
