@@ -6,6 +6,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the TCK with {@code assume=lossless-failover}, including the promotion of a synchronous standby. */
 @Tag("full")
+@Tag("variant")
 class SynchronousStandbyTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {
