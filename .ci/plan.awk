@@ -37,7 +37,7 @@ FNR == 1 {
   class = qualified; sub(/.*[.]/, "", class)
   runs = tagged = 0
   if (class !~ /(Test|IT)$/) next
-  runs = (part_of(module "/" class) in selected) || (module in selected) || only == ""
+  runs = (part_of(module "/" class) in selected) || (module ~ /^provider-/ && module in selected) || only == ""
   if (runs && class ~ /IT$/) running[module] = 1
   if (runs && !built[directory]++) print "build", directory
   if (runs) print "run", module, class, qualified, part_of(module "/" class)

@@ -151,6 +151,15 @@ class VerifyScriptTest {
     }
 
     @Test
+    void aPartWithAModulesNameRunsOnlyItsOwnClasses() throws Exception {
+        source("compatibility", "ElectionIT", "passes");
+        source("compatibility", "ReleaseCommandIT", "passes");
+        write(".ci/servers");
+        verify(0, "--full", "compatibility");
+        assertThat(calls("mvn ").get(0)).contains("ElectionIT").doesNotContain("ReleaseCommandIT");
+    }
+
+    @Test
     void theGateBuildsOnlyTheLatestRelease() throws Exception {
         source("compatibility", "RollingUpgradeIT", "passes");
         write(".ci/servers");
