@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.Background;
@@ -28,6 +29,8 @@ class CloseWhileConnectingIT {
         LockProvider provider = ReleasedApiTest.provider(scheme);
         List<LinkRoute> routes = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
+            // On a busy machine, loading a client library can take longer than the operation timeout.
+            LockProviders.open(servers.uri()).close();
             for (int requests = 0; ; requests++) {
                 LinkRoute slow = LinkRoute.to(provider, servers.nodes(), hosts -> lazy(servers, hosts));
                 LinkRoute silent = LinkRoute.to(provider, servers.nodes(), hosts -> lazy(servers, hosts));
