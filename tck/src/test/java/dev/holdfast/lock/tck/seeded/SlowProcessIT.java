@@ -53,6 +53,12 @@ class SlowProcessIT {
     }
 
     @Test
+    void stallThatEndsAShortLeaseIsNotBlamedOnTheWallClock(@TempDir Path reports) {
+        assumeTrue(WallClock.isAvailable(), "needs Linux and a C compiler");
+        assertPassed(run("renewal-delay=1500ms", JUMPS, reports));
+    }
+
+    @Test
     void leaseThatExpiresInAProcessIsATimeout(@TempDir Path reports) {
         assumeTrue(WallClock.isAvailable(), "needs Linux and a C compiler");
         assertTimedOut(run("late-renewals=1000000", JUMPS, reports), "a process did not renew");
@@ -93,7 +99,7 @@ class SlowProcessIT {
 
             @Override
             public Duration lease() {
-                return Duration.ofSeconds(3);
+                return Duration.ofSeconds(2);
             }
         };
         return DirectRun.of(harness, Catalog.gate(), check, reports);

@@ -19,11 +19,13 @@ import tutorial.MiniRedisProvider;
 
 /**
  * The tutorial's provider with the delays of a cold or starved JVM, for child processes. Its options count the first
- * requests of a client that are late. Registered with {@link java.util.ServiceLoader}.
+ * requests of a client that are late, or delay every renewal. Registered with {@link java.util.ServiceLoader}.
  */
 public final class SlowProvider implements LockProvider {
     private static final Option<String> LATE_ACQUIRES = Option.text("late-acquires", "0");
     private static final Option<String> LATE_RENEWALS = Option.text("late-renewals", "0");
+    private static final Option<Duration> RENEWAL_DELAY =
+            Option.duration("renewal-delay", Duration.ZERO, Duration.ZERO, Duration.ofMinutes(1));
 
     private final LockProvider redis = new MiniRedisProvider();
 
@@ -44,7 +46,7 @@ public final class SlowProvider implements LockProvider {
 
     @Override
     public List<Option<?>> options() {
-        return List.of(LATE_ACQUIRES, LATE_RENEWALS);
+        return List.of(LATE_ACQUIRES, LATE_RENEWALS, RENEWAL_DELAY);
     }
 
     @Override
@@ -52,6 +54,7 @@ public final class SlowProvider implements LockProvider {
         LockOptions.Reader reader = options.reader(options());
         AtomicInteger acquires = new AtomicInteger(Integer.parseInt(reader.get(LATE_ACQUIRES)));
         AtomicInteger renewals = new AtomicInteger(Integer.parseInt(reader.get(LATE_RENEWALS)));
+        Duration delay = reader.get(RENEWAL_DELAY);
         LockBackend backend = redis.open(
                 LockOptions.builder(redis.scheme()).hosts(options.hosts(0)).build(), time);
         return Proxies.override(LockBackend.class, backend, "acquire", (arguments, acquire) -> {
@@ -60,17 +63,17 @@ public final class SlowProvider implements LockProvider {
             }
             Object result = acquire.call();
             return result instanceof AcquireResult.Granted granted
-                    ? new AcquireResult.Granted(renewingLate(granted.hold(), renewals, time), granted.confirmedAt())
+                    ? new AcquireResult.Granted(
+                            renewingLate(granted.hold(), renewals, delay, time), granted.confirmedAt())
                     : result;
         });
     }
 
-    private static Hold renewingLate(Hold hold, AtomicInteger late, TimeSource time) {
+    private static Hold renewingLate(Hold hold, AtomicInteger late, Duration delay, TimeSource time) {
         return Proxies.override(Hold.class, hold, "renew", (arguments, renew) -> {
-            if (late.getAndDecrement() > 0) {
-                Duration lease = (Duration) Objects.requireNonNull(arguments[0]);
-                time.await(new CompletableFuture<>(), time.nanoTime() + lease.toNanos());
-            }
+            Duration lease = (Duration) Objects.requireNonNull(arguments[0]);
+            Duration wait = late.getAndDecrement() > 0 ? lease : delay;
+            time.await(new CompletableFuture<>(), time.nanoTime() + wait.toNanos());
             return renew.call();
         });
     }
