@@ -88,6 +88,11 @@ public interface WallClockChecks {
         ctx.assertSafe("the merged history of two processes, whose wall clocks are 20 minutes apart, is wrong");
     }
 
+    private static void assertAcquires(TakerProcess process, String x, Duration lease) throws Exception {
+        String response = Processes.assertAvailable(process.acquire(x, LocalWaiters.WAIT, lease));
+        assertTrue(response.startsWith("granted"), "a process requested %s, which was free: %s", x, response);
+    }
+
     private static void assertExcludes(CheckContext ctx, TakerProcess holder, TakerProcess rival, String description)
             throws Exception {
         String x = ctx.newLockName();
@@ -95,10 +100,9 @@ public interface WallClockChecks {
         Duration lease = ctx.isAdapter()
                 ? CheckContext.LONG_WAIT
                 : ctx.requestWithTripleLease(x).lease();
-        String response = Processes.assertAvailable(holder.acquire(x, LocalWaiters.WAIT, lease));
-        assertTrue(response.startsWith("granted"), "a process requested %s, which was free: %s", x, response);
+        assertAcquires(holder, x, lease);
         holder.watch(x);
-        response = rival.acquire(x, ctx.lease().multipliedBy(5).dividedBy(4), lease);
+        String response = rival.acquire(x, ctx.lease().multipliedBy(5).dividedBy(4), lease);
         Processes.assertHolds(holder, x, description + " got \"" + response + "\"");
         Processes.assertAvailable(response);
         assertTrue(response.equals("busy"), "%s is held, but %s got \"%s\"", x, description, response);
@@ -117,8 +121,10 @@ public interface WallClockChecks {
         String y = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(y));
         Processes.warmUpRenewal(ctx, process);
-        Processes.assertAcquires(ctx, process, x, Duration.ZERO);
-        Duration limit = ctx.lease().multipliedBy(5).dividedBy(4);
+        // A stall can end a short lease. Each wait outlasts the longer one, so it still needs renewals after the jump.
+        Duration lease = ctx.requestWithTripleLease(x).lease();
+        assertAcquires(process, x, lease);
+        Duration limit = lease.multipliedBy(5).dividedBy(4);
         for (Duration by : List.of(Duration.ofHours(1), Duration.ofHours(-1))) {
             long from = ctx.now();
             process.send(
