@@ -50,6 +50,16 @@ class HolderProcessIT {
     }
 
     @Test
+    void noTaskIsLostAfterAWorkerHasEndedWhileTheHeapWasFull() throws Exception {
+        assertThat(run("worker ends")).contains("the next task ran");
+    }
+
+    @Test
+    void noTaskIsLostIfAWorkerReceivesItWhileTheHeapIsFull() throws Exception {
+        assertThat(run("worker receives")).contains("ran or refused");
+    }
+
+    @Test
     void aHookDoesNotWaitForABodyThatHasCalledExit() throws Exception {
         assertThat(run("exit in body")).contains("taken after closing: false");
     }

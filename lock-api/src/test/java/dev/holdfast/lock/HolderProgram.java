@@ -1,9 +1,11 @@
 package dev.holdfast.lock;
 
+import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.memory.MemoryLockProvider;
 import dev.holdfast.lock.memory.MemoryServer;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,8 @@ final class HolderProgram {
     public static void main(String[] arguments) throws Exception {
         switch (arguments[0]) {
             case "full heap" -> fullHeap(open("5s"));
+            case "worker ends" -> workerEnds(new SystemTime());
+            case "worker receives" -> workerReceives(new SystemTime());
             case "exit in body" -> closeInHook(open("5m")).run(X, lease -> System.exit(0));
             default -> secondClose(closeInHook(open("2s")));
         }
@@ -80,6 +84,42 @@ final class HolderProgram {
                                 .isPresent()
                         ? "group is free"
                         : "group is taken");
+    }
+
+    private static Thread idleWorker(SystemTime time) {
+        CompletableFuture<Thread> first = new CompletableFuture<>();
+        time.execute(() -> first.complete(Thread.currentThread()));
+        Thread worker = first.join();
+        while (worker.getState() != Thread.State.TIMED_WAITING && worker.isAlive()) {
+            Thread.onSpinWait();
+        }
+        return worker;
+    }
+
+    private static void workerEnds(SystemTime time) throws InterruptedException {
+        Thread worker = idleWorker(time);
+        fillHeap();
+        worker.join();
+        ballast = null;
+
+        CountDownLatch next = new CountDownLatch(1);
+        time.execute(next::countDown);
+        System.out.println(next.await(20, TimeUnit.SECONDS) ? "the next task ran" : "the next task was lost");
+    }
+
+    /** Only from JDK 21 on can a task be passed to a worker without memory. */
+    private static void workerReceives(SystemTime time) throws InterruptedException {
+        Runnable task = () -> told = true;
+        Thread worker = idleWorker(time);
+        fillHeap();
+        try {
+            time.execute(task);
+            worker.join();
+        } catch (OutOfMemoryError refused) {
+            told = true;
+        }
+        ballast = null;
+        System.out.println(told ? "ran or refused" : "the task was lost");
     }
 
     private static void fillHeap() {

@@ -27,12 +27,13 @@ public final class SystemTime implements TimeSource, AutoCloseable {
     private final TimerThread timer =
             new TimerThread(System::nanoTime, daemons("holdfast-timer"), this::startUnstarted);
 
-    /** Creates a time source with its own thread pools. No thread is started yet. */
+    /** Creates a time source with its own thread pools. The pools have no threads yet. */
     public SystemTime() {
         this(daemons("holdfast-worker"));
     }
 
     SystemTime(ThreadFactory threads) {
+        TaskQueueWarmUp.runOnce();
         this.threads = threads;
         workers = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 5, TimeUnit.SECONDS, new SynchronousQueue<>(), threads);
     }
