@@ -27,6 +27,8 @@ class HolderProcessIT {
         Process child = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-Xmx" + heap,
+                        // With this limit, JDK 25 can refuse an allocation after the program has emptied the heap.
+                        "-XX:-UseGCOverheadLimit",
                         "-cp",
                         System.getProperty("java.class.path"),
                         program.getName(),
