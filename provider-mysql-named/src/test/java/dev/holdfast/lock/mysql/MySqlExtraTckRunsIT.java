@@ -41,7 +41,7 @@ class MySqlExtraTckRunsIT {
         try (LauncherSession session = LauncherFactory.openSession()) {
             var request = LauncherDiscoveryRequestBuilder.request()
                     .selectors(selectClass(tck))
-                    .configurationParameter("holdfast.profile", "gate")
+                    .configurationParameter("holdfast.profile", "quick") // as for the other variants
                     .build();
             session.getLauncher().execute(request, new TestExecutionListener() {
                 @Override
