@@ -61,6 +61,8 @@ FILENAME == ARGV[2] {
   if (match(message, /&#10; *repeat: mvn [^&]*$/)) {
     command = substr(message, RSTART); message = substr(message, 1, RSTART - 1)
     sub(/^[^:]*: /, variables, command)
+    # Without the full profile, Maven would exclude a variant for its tag, and succeed.
+    if (tiers == "full" && command !~ /profile=full/) command = command " -Dtests.excluded=none"
   } else command = command_for_class()
   wrong(module ": " class (test == "" ? "" : "." plain(test)) ": " plain(message == "" ? attribute("type") : message))
   print "  report: " FILENAME "\n  repeat: " command ports_option

@@ -11,5 +11,6 @@ for source in */src/test/java/*.java; do
   if grep -q 'writes no report' "$source"; then continue; fi
   mkdir -p "$reports"
   echo "<testsuite name=\"$class\" tests=\"2\" failures=\"$(grep -c fails "$source")\">" >"$reports/TEST-$class.xml"
+  if [ -e "$class.xml" ]; then cat "$class.xml" >>"$reports/TEST-$class.xml"; fi
   if [ -e "$class.json" ]; then cp "$class.json" "$reports" && touch -t $later "$reports/$class.json"; fi
 done

@@ -160,6 +160,14 @@ class VerifyScriptTest {
     }
 
     @Test
+    void theCommandThatRepeatsAVariantsCheckDoesNotExcludeItsClass() throws Exception {
+        source("provider-etcd", "EtcdTckIT", "fails");
+        write("EtcdTckIT.xml", "<failure message=\"broken&#10;  repeat: mvn verify -Dholdfast.profile=quick\"/>");
+        assertThat(verify(1, "--full", "etcd-tck"))
+                .anyMatch(line -> line.endsWith("mvn verify -Dholdfast.profile=quick -Dtests.excluded=none"));
+    }
+
+    @Test
     void theGateBuildsOnlyTheLatestRelease() throws Exception {
         source("compatibility", "RollingUpgradeIT", "passes");
         write(".ci/servers");
