@@ -57,6 +57,7 @@ class HolderProcessIT {
     }
 
     @Test
+    @Tag("smoke") // CI runs this tier on the newest JDK
     void noTaskIsLostIfAWorkerReceivesItWhileTheHeapIsFull() throws Exception {
         assertThat(run("worker receives")).contains("ran or refused");
     }

@@ -119,6 +119,9 @@ final class HolderProgram {
             told = true;
         }
         ballast = null;
+        for (int i = 0; i < 2000 && !told; i++) {
+            NEVER.await(10, TimeUnit.MILLISECONDS);
+        }
         System.out.println(told ? "ran or refused" : "the task was lost");
     }
 

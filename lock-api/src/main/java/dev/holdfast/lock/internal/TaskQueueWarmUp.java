@@ -21,10 +21,12 @@ final class TaskQueueWarmUp {
         Thread receiver = new Thread(() -> receive(queue), "holdfast-warm-up");
         receiver.setDaemon(true);
         receiver.start();
-        while (receiver.isAlive() && !queue.offer(true)) {
+        while (receiver.isAlive()) {
+            if (queue.offer(true)) {
+                done = true;
+            }
             Thread.onSpinWait();
         }
-        done = true;
     }
 
     private static void receive(SynchronousQueue<Boolean> queue) {
