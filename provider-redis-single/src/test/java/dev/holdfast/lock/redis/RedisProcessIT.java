@@ -28,6 +28,7 @@ class RedisProcessIT {
     void noLockOutlivesAProcessThatIsKilledAtAnyMoment() throws Exception {
         Random random = new Random(4711);
         try (Jedis admin = server.admin()) {
+            // Each round starts a JVM, and more kills would reach no further code.
             for (int i = 0; i < Profile.current().rounds(4, 40); i++) {
                 try (ChildJvm child = new ChildJvm(KilledMain.class, Integer.toString(server.port()))) {
                     child.await("going");

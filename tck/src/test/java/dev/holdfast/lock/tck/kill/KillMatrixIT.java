@@ -32,8 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests the TCK against deliberate defects: saboteurs in the backend and mutants in lock-api. Each defect must fail its
  * intended check with the expected message, every check must detect some defect, and correct backends must pass.
- * The checks must record evidence of two holders or of tokens out of order for the {@link UnsafeDefects}, and for no
- * other defect.
+ * The checks that run must record evidence of two holders or of tokens out of order for the {@link UnsafeDefects}, and
+ * for no other defect.
  *
  * <p>Each defect runs against the checks that it is expected to fail, because all pairs take hours. Two system
  * properties take a regular expression that must match the whole name: {@code holdfast.kill} selects defects, and
