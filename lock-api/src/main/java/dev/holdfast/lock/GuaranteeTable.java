@@ -29,17 +29,20 @@ public final class GuaranteeTable {
     /** Returns the declared guarantees of all providers on the class path. */
     public static GuaranteeTable declared() {
         return new GuaranteeTable(
-                LockProviders.all().stream().map(Column::declared).toList());
+                LockProviders.all().stream().flatMap(Column::declared).toList());
     }
 
-    /** Returns the declared guarantees of one provider. */
+    /** Returns the declared guarantees of one provider, with a further column for each flag that changes them. */
     public static GuaranteeTable declared(LockProvider provider) {
-        return new GuaranteeTable(List.of(Column.declared(provider)));
+        return new GuaranteeTable(Column.declared(provider).toList());
     }
 
     /** Returns a client's declared and effective guarantees, with the observations and assumptions behind them. */
     public static GuaranteeTable of(LockClient client) {
-        Column declared = Column.declared(client.provider());
+        Column declared = Column.declared(client.provider())
+                .filter(column -> column.guarantees.equals(client.declared()))
+                .findFirst()
+                .orElseGet(() -> Column.declared(client.provider(), "", client.declared()));
         return new GuaranteeTable(List.of(declared, Column.effective(client, declared)));
     }
 
@@ -82,7 +85,7 @@ public final class GuaranteeTable {
         List<String> notes = new ArrayList<>();
         for (Column column : columns) {
             if (!column.guarantees.needs().isEmpty()) {
-                notes.add(column.scheme + " needs: " + String.join("; ", column.guarantees.needs()));
+                notes.add(column.name() + " needs: " + String.join("; ", column.guarantees.needs()));
             }
             column.observations.forEach(o -> notes.add("observed: " + o));
             column.assumptions.forEach(a -> notes.add("assumed: " + a));
@@ -92,15 +95,28 @@ public final class GuaranteeTable {
 
     /**
      * Returns a JSON array with one object per client and per provider without a client. A client's object also has
-     * the fields {@code observations}, {@code assumptions} and {@code declared}.
+     * the fields {@code observations}, {@code assumptions} and {@code declared}. If flags change a provider's
+     * guarantees, its object lists those in {@code modes}, each with the field {@code option}.
      */
     public String json() {
         List<Column> baselines =
                 columns.stream().flatMap(c -> c.baseline.stream()).toList();
-        return Json.write(columns.stream()
-                .filter(c -> !baselines.contains(c))
-                .map(Column::json)
-                .toList());
+        List<Map<String, Object>> objects = new ArrayList<>();
+        for (Column column : columns) {
+            if (baselines.contains(column) || column.isMode()) {
+                continue;
+            }
+            Map<String, Object> json = column.json();
+            List<Map<String, Object>> modes = columns.stream()
+                    .filter(other -> other.isMode() && other.provider.equals(column.provider))
+                    .map(Column::json)
+                    .toList();
+            if (column.baseline.isEmpty() && !modes.isEmpty()) {
+                json.put("modes", modes);
+            }
+            objects.add(json);
+        }
+        return Json.write(objects);
     }
 
     /** Returns the text followed by the notes. */
@@ -157,19 +173,39 @@ public final class GuaranteeTable {
         return value.name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }
 
-    /** @param baseline for an effective column, the declared column that it is compared with; otherwise empty */
+    /**
+     * @param flag the option that selects these guarantees when it is true; empty for the provider's default
+     * @param baseline for an effective column, the declared column that it is compared with; otherwise empty
+     */
     private record Column(
             String scheme,
+            String flag,
             String provider,
             LockGuarantees guarantees,
             List<String> observations,
             List<String> assumptions,
             List<Column> baseline) {
-        static Column declared(LockProvider provider) {
+        static Stream<Column> declared(LockProvider provider) {
+            Column plain = declared(provider, "", provider.declared());
+            Stream<Column> modes = provider.options().stream()
+                    .filter(option -> Boolean.FALSE.equals(option.fallback()))
+                    .map(flag -> withFlag(provider, flag.name()))
+                    .filter(mode -> !mode.guarantees.equals(plain.guarantees));
+            return Stream.concat(Stream.of(plain), modes);
+        }
+
+        static Column withFlag(LockProvider provider, String flag) {
+            LockOptions options =
+                    LockOptions.builder(provider.scheme()).option(flag, "true").build();
+            return declared(provider, flag, provider.declared(options));
+        }
+
+        static Column declared(LockProvider provider, String flag, LockGuarantees guarantees) {
             return new Column(
                     provider.scheme(),
+                    flag,
                     provider.getClass().getName(),
-                    provider.declared(),
+                    guarantees,
                     List.of(),
                     List.of(),
                     List.of());
@@ -178,6 +214,7 @@ public final class GuaranteeTable {
         static Column effective(LockClient client, Column declared) {
             return new Column(
                     declared.scheme,
+                    declared.flag,
                     declared.provider,
                     client.guarantees(),
                     client.observations(),
@@ -185,8 +222,16 @@ public final class GuaranteeTable {
                     List.of(declared));
         }
 
+        boolean isMode() {
+            return baseline.isEmpty() && !flag.isEmpty();
+        }
+
+        String name() {
+            return flag.isEmpty() ? scheme : scheme + " " + flag;
+        }
+
         String title() {
-            return baseline.isEmpty() ? scheme : scheme + " here";
+            return baseline.isEmpty() ? name() : scheme + " here";
         }
 
         String cell(Property property, Fault fault) {
@@ -199,6 +244,9 @@ public final class GuaranteeTable {
         Map<String, Object> json() {
             Map<String, Object> json = new LinkedHashMap<>();
             json.put("scheme", scheme);
+            if (!flag.isEmpty()) {
+                json.put("option", flag + "=true");
+            }
             json.put("kind", baseline.isEmpty() ? "declared" : "effective");
             json.put("provider", provider);
             json.put("safety", guarantees.safety());

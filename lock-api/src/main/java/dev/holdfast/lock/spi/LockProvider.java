@@ -88,6 +88,17 @@ public interface LockProvider {
     /** Returns the guarantees that hold with the settings listed in {@link LockGuarantees#needs()}. */
     LockGuarantees declared();
 
+    /**
+     * Returns the guarantees that a client with these options declares. Override this method if an option selects another
+     * algorithm. It must do no I/O, and must leave invalid options for {@link #open} to report. A provider that wraps
+     * another must forward the call.
+     *
+     * @param options the result of {@link #normalize}, or options that have only the scheme and one flag
+     */
+    default LockGuarantees declared(LockOptions options) {
+        return declared();
+    }
+
     /** Returns the provider's own options, excluding the common ones. */
     List<Option<?>> options();
 

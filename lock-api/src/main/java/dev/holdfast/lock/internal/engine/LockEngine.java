@@ -107,7 +107,7 @@ public final class LockEngine implements Semaphores.Engine {
         try {
             options = normalize(provider, given);
             LockOptions.Reader reader = options.reader(provider.options());
-            LockGuarantees declared = provider.declared();
+            LockGuarantees declared = provider.declared(options);
             List<Require> allRequires = Stream.concat(reader.get(LockOptions.REQUIRE).stream(), requires.stream())
                     .toList();
             LockOptions normalized = options;

@@ -138,10 +138,9 @@ public interface DiscoveryChecks {
     default void required_D4_effectiveClaimsNoMoreThanDeclared(CheckContext ctx) throws Exception {
         LockGuarantees declared = ctx.declared();
         LockGuarantees effective = ctx.effective();
-        assertEquals(
-                "declared() of a second call",
-                declared,
-                ctx.newRoute().provider().declared());
+        Route route = ctx.newRoute();
+        LockOptions options = route.provider().normalize(route.options().build());
+        assertEquals("declared() of a second call", declared, route.provider().declared(options));
         for (Property property : Property.values()) {
             Set<Fault> more = EnumSet.noneOf(Fault.class);
             more.addAll(effective.faults(property));

@@ -190,6 +190,11 @@ public interface RevocationChecks {
         }
 
         @Override
+        public LockGuarantees declared(LockOptions options) {
+            return provider.declared(options);
+        }
+
+        @Override
         public List<Option<?>> options() {
             return provider.options();
         }

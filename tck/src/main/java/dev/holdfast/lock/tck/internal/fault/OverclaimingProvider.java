@@ -50,6 +50,11 @@ public record OverclaimingProvider(LockProvider provider, Property property, Fau
     }
 
     @Override
+    public LockGuarantees declared(LockOptions options) {
+        return raise(provider.declared(options));
+    }
+
+    @Override
     public List<Option<?>> options() {
         return provider.options();
     }
