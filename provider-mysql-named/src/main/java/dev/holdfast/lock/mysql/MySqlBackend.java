@@ -44,7 +44,6 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
 
     /** Probes the server and prepares the counter table. Closes the source on failure. */
     static MySqlBackend open(ConnectionSource source, MySqlSettings settings, TimeSource time) throws BackendException {
-        initializeLateClasses();
         MySqlContext context = MySqlContext.create(source, settings, time);
         return Backends.open(settings.server(), context::close, () -> {
             String schema = context.monitor().connect(time.nanoTime() + settings.connectTimeout());
@@ -62,9 +61,9 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
     }
 
     /** A class whose initializer first runs while the heap is full stays unusable for the life of the process. */
-    private static void initializeLateClasses() {
+    static void initializeLateClasses() {
         try {
-            for (Class<?> type : List.of(MySqlErrors.class, MySqlQueueEntry.class)) {
+            for (Class<?> type : List.of(MySqlErrors.class, MySqlQueueEntry.class, SessionCloser.class)) {
                 MethodHandles.lookup().ensureInitialized(type);
             }
         } catch (IllegalAccessException e) {

@@ -7,6 +7,7 @@ import java.net.ConnectException;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +32,9 @@ final class MySqlErrors {
     static final int KILL_DENIED = 1095;
 
     private static final int TOO_MANY_CONNECTIONS = 1040;
+    private static final int RECORD_CHANGED = 1020;
     private static final int DURING_COMMIT = 1180;
+    private static final int DEADLOCK = 1213;
     private static final int OPTION_PREVENTS_STATEMENT = 1290;
 
     /** Errors that the server sends just before it closes the connection. */
@@ -47,7 +50,8 @@ final class MySqlErrors {
     /** A privilege on a schema, a table or a column is missing. */
     private static final Set<Integer> ACCESS_DENIED = Set.of(1044, 1142, 1143);
 
-    private static final String SESSION_COUNT = ", or lower the options sessions and waiting-sessions";
+    private static final String SESSION_COUNT =
+            ", or lower the options sessions and waiting-sessions (with lease-table=true: connections)";
 
     /**
      * Temporary states, at login or in a statement. A failed acquire releases its locks, so a retry is always safe.
@@ -63,7 +67,7 @@ final class MySqlErrors {
                     // A full disk, table or undo log.
                     Set.of(1021, 1114, 3019, 3675),
                     // Lock waits, deadlocks and write conflicts.
-                    Set.of(1015, 1020, LOCK_WAIT_TIMEOUT, 1213, 1689, 3058),
+                    Set.of(1015, RECORD_CHANGED, LOCK_WAIT_TIMEOUT, DEADLOCK, 1689, 3058),
                     // The statement timeouts of MySQL and of MariaDB.
                     Set.of(EXECUTION_TIME_EXCEEDED, 1969),
                     // A concurrent change of the table's definition.
@@ -82,7 +86,7 @@ final class MySqlErrors {
             Map.entry(TOO_MANY_CONNECTIONS, "; raise max_connections, or connect fewer clients"),
             Map.entry(1203, "; raise max_user_connections" + SESSION_COUNT),
             Map.entry(1226, "; raise this user's limits" + SESSION_COUNT),
-            Map.entry(LOCK_WAIT_TIMEOUT, "; another session has locked the counter table, or all tables"),
+            Map.entry(LOCK_WAIT_TIMEOUT, "; another session has locked one of Holdfast's tables, or all tables"),
             Map.entry(1044, CHECK_GRANTS),
             Map.entry(1045, CHECK_LOGIN),
             // MySQL assigns an unknown user a random authentication plugin, which may not be loaded.
@@ -192,7 +196,24 @@ final class MySqlErrors {
         return serverError(server, operation, e);
     }
 
+    /** Translates the failure of a statement that commits by itself. Some errors can follow its commit (rule P4). */
+    static BackendException writeFailed(String server, String operation, SQLException e) {
+        BackendException failure = requestFailed(server, operation, e);
+        boolean mayHaveCommitted = e.getErrorCode() == QUERY_KILLED
+                || (failure.kind() == Kind.UNAVAILABLE && e.getErrorCode() != LOCK_WAIT_TIMEOUT);
+        return mayHaveCommitted
+                ? new BackendException(Kind.UNCLEAR, failure.getMessage() + "; the outcome is unknown", e)
+                : failure;
+    }
+
     /** Translates a failure to open a session. */
+    static BackendException connectFailed(ConnectionSource source, MySqlSettings settings, SQLException e) {
+        // Pools report exhaustion with this exception type.
+        return e instanceof SQLTransientConnectionException && source.isBorrowed()
+                ? unavailable(settings.server(), source.timeoutMessage() + " (" + e.getMessage() + ")", e)
+                : connectFailed(settings.server(), settings.tls().isPresent(), e);
+    }
+
     static BackendException connectFailed(String server, boolean tls, SQLException e) {
         if (e instanceof UnusableSessionException) {
             return refusal(server + ": " + e.getMessage(), e);
@@ -287,6 +308,11 @@ final class MySqlErrors {
     /** Returns whether the server is read-only, or is not the one on which other clients lock. */
     static boolean isNotPrimary(SQLException e) {
         return READ_ONLY.contains(e.getErrorCode());
+    }
+
+    /** Returns whether a statement lost a deadlock or a write conflict. Galera reports its conflicts as deadlocks. */
+    static boolean isConflict(SQLException e) {
+        return e.getErrorCode() == DEADLOCK || e.getErrorCode() == RECORD_CHANGED;
     }
 
     static boolean isTimeout(SQLException e) {

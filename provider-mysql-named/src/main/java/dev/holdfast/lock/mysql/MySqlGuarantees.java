@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 
 /** Derives from a {@link MySqlProbe} whether a server may be used for locks, and which guarantees hold on it. */
 final class MySqlGuarantees {
-    /** The guarantees on a fully suitable server. */
+    /** The guarantees of named locks on a fully suitable server. */
     static final LockGuarantees DECLARED = LockGuarantees.builder()
             .scope(Scope.SERVER)
             .exclusion(
@@ -60,6 +60,29 @@ final class MySqlGuarantees {
                     "a disk that keeps acknowledged writes")
             .build();
 
+    /** The guarantees of the lease table. Its leases outlast connections, and expire by the server's wall clock. */
+    static final LockGuarantees LEASE_TABLE = DECLARED.toBuilder()
+            .exclusion(DECLARED.tokenOrder().toArray(Fault[]::new))
+            .without(Property.EXCLUSION, Fault.CLOCK_JUMP)
+            .hold(HoldModel.LEASE)
+            .waiting(Waiting.POLLED)
+            .needs(DECLARED.needs().stream()
+                    .filter(need -> !need.startsWith("fencing="))
+                    .toArray(String[]::new))
+            .build();
+
+    /** A restart of all nodes is absent, because the cluster may then start from a node that lacks commits. */
+    private static final Fault[] SURVIVED_ON_GALERA = {
+        Fault.CLIENT_CRASH,
+        Fault.CLIENT_PAUSE,
+        Fault.CLIENT_PARTITION,
+        Fault.CONNECTION_RESET,
+        Fault.REPLY_LOST,
+        Fault.LATE_REQUEST,
+        Fault.NODE_LOSS,
+        Fault.NODE_PARTITION
+    };
+
     /**
      * What earlier probes of this client have shown.
      *
@@ -84,7 +107,10 @@ final class MySqlGuarantees {
     private final MySqlProbe probe;
     private final History history;
     private final MySqlSettings settings;
-    private final LockGuarantees.Builder claims = DECLARED.toBuilder().needs();
+    private final LockGuarantees.Builder claims;
+    /** Names the data that a server can lose. */
+    private final String stored;
+
     private final List<String> reasons = new ArrayList<>();
     private final Set<Assumption> stated = EnumSet.noneOf(Assumption.class);
     private boolean mayLoseTokens;
@@ -94,38 +120,53 @@ final class MySqlGuarantees {
         this.probe = probe;
         this.history = history;
         this.settings = settings;
+        this.claims =
+                (settings.usesLeaseTable() ? LEASE_TABLE : DECLARED).toBuilder().needs();
+        this.stored = settings.usesLeaseTable() ? "leases and tokens" : "tokens";
     }
 
     /** Returns the reasons to refuse the server, each with its remedy; empty if the server may grant locks. */
     static List<String> problems(MySqlProbe probe, MySqlSettings settings) {
         List<String> problems = new ArrayList<>();
+        String lock = settings.usesLeaseTable() ? "a lease" : "a named lock";
+        String local = ", and " + lock + " excludes only clients of the same server; ";
         if (probe.isReadOnly()) {
-            problems.add("the server is read-only, and a named lock excludes only clients of the same server;"
-                    + " connect to the primary");
+            problems.add("the server is read-only" + local + "connect to the primary");
         }
-        if (probe.routing() == JdbcRouting.LOAD_BALANCED) {
-            problems.add("the JDBC URL balances connections over several hosts, and a named lock exists on only one"
-                    + " of them; give the locks a data source whose URL names only the primary");
+        if (probe.routing() == JdbcRouting.LOAD_BALANCED && !sharesLeases(probe, settings)) {
+            problems.add("the JDBC URL balances connections over several hosts" + local
+                    + "give the locks a data source whose URL names only the primary");
         }
         if (!settings.assumes(Assumption.ONE_WRITER)) {
-            otherWriters(probe)
-                    .ifPresent(cause -> problems.add(cause + ", and a named lock exists on only one server;"
-                            + " connect to a single primary" + ONE_WRITER_REMEDY));
+            String remedy = MySqlProbe.isGalera(probe.variables()) && !settings.usesLeaseTable()
+                    ? "set lease-table=true on all clients, or connect to a single primary"
+                    : "connect to a single primary";
+            otherWriters(probe, settings).ifPresent(cause -> problems.add(cause + local + remedy + ONE_WRITER_REMEDY));
         }
         if (settings.fencing() && probe.schema().isEmpty()) {
             problems.add(
-                    "there is no schema for the token counter; select one in the data source, or set fencing=none");
+                    settings.usesLeaseTable()
+                            ? "there is no schema for the lease table; select one in the data source"
+                            : "there is no schema for the token counter; select one in the data source, or set fencing=none");
         }
         return problems;
     }
 
+    /** Returns whether clients on different nodes exclude each other, as they do with the lease table on Galera. */
+    private static boolean sharesLeases(MySqlProbe probe, MySqlSettings settings) {
+        return settings.usesLeaseTable() && MySqlProbe.isGalera(probe.variables());
+    }
+
     /** Describes a setup in which other clients are likely to lock on another writable server. */
-    private static Optional<String> otherWriters(MySqlProbe probe) {
+    private static Optional<String> otherWriters(MySqlProbe probe, MySqlSettings settings) {
         ReplicationProbe replication = probe.replication();
         // A replica with replicas of its own may be the active half of a source-source pair, and one that has
         // stopped replicating may have been promoted, so neither is refused.
         if (replication.upstream() == Upstream.RUNNING && replication.replicas() == 0 && !probe.isReadOnly()) {
             return Optional.of("the server is a writable replica");
+        }
+        if (sharesLeases(probe, settings)) {
+            return Optional.empty();
         }
         if (probe.routing() == JdbcRouting.FAILOVER) {
             return Optional.of("the JDBC URL lets each client fail over to another host by itself");
@@ -142,6 +183,9 @@ final class MySqlGuarantees {
                 + (probe.schema().isEmpty() ? "" : ", schema " + probe.schema()));
         List<String> problems = problems(probe, settings);
         reasons.addAll(problems);
+        if (sharesLeases(probe, settings)) {
+            return assessGalera();
+        }
         // A read-only server has no leases and grants none, so it breaks no claim. Lowering the claims would make a
         // client with requirements fail at once, when it should wait for the server to become writable.
         if (problems.size() == (probe.isReadOnly() ? 1 : 0)) {
@@ -179,6 +223,19 @@ final class MySqlGuarantees {
                 lossless ? Optional.of(probe.semiSync()) : Optional.empty());
     }
 
+    private Assessment assessGalera() {
+        claims.impossible(Fault.MEMORY_PRESSURE)
+                .exclusion(SURVIVED_ON_GALERA)
+                .tokenOrder(SURVIVED_ON_GALERA)
+                .progress();
+        reasons.add("the server is a Galera node: leases and tokens survive the loss of a minority, but a cluster that"
+                + " restarts as a whole can lack the latest ones");
+        reasons.add(Observed.ASSUMED + "the nodes' clocks agree: a node that is ahead ends leases early");
+        reasons.add(Observed.ASSUMED + "no minority is made writable, as by pc.bootstrap or pc.ignore_sb");
+        checkSingleWriter();
+        return new Assessment(Observed.of(claims, reasons), true, Optional.empty());
+    }
+
     /** States an assumption, with the evidence against it if there is any. */
     private void assume(Assumption assumption, String evidence) {
         stated.add(assumption);
@@ -194,7 +251,7 @@ final class MySqlGuarantees {
     private void checkSingleWriter() {
         // Where failovers are expected, so is a return to an earlier server.
         boolean alternates = history.serverReturned() && !settings.assumes(Assumption.LOSSLESS_FAILOVER);
-        Optional<String> evidence = otherWriters(probe)
+        Optional<String> evidence = otherWriters(probe, settings)
                 .or(() -> when(isReplica(), "the server is writable and has a replication source"))
                 .or(() -> when(probe.routing() == JdbcRouting.REPLICATION, "the JDBC URL may have several sources"))
                 .or(() -> when(alternates, "the address alternates between writable servers"));
@@ -214,19 +271,23 @@ final class MySqlGuarantees {
         String setting = "innodb_flush_log_at_trx_commit is " + flush;
         String remedy = "; set innodb_flush_log_at_trx_commit 1";
         if (flush.equals("2")) {
-            notSynced(setting, "a power loss can lose the latest tokens" + remedy);
+            notSynced(setting, "a power loss can lose the latest " + stored + remedy);
         } else if (!flush.equals("1") && !flush.equals("3")) { // MariaDB's 3 syncs even more often than 1
             mayLoseTokens = true;
-            claims.without(Property.TOKEN_ORDER, Fault.SERVER_RESTART, Fault.POWER_LOSS);
-            reasons.add(setting + ": a server crash can lose the latest tokens" + remedy);
+            losesCommits(Fault.SERVER_RESTART, Fault.POWER_LOSS);
+            reasons.add(setting + ": a server crash can lose the latest " + stored + remedy);
         } else if (probe.isOn("log_bin") && !probe.variable("sync_binlog").equals("1")) {
             notSynced(
                     "sync_binlog is " + probe.variable("sync_binlog"),
-                    "after a power loss, recovery rolls back tokens that are missing from the binary log; set"
+                    "after a power loss, recovery rolls back " + stored + " that are missing from the binary log; set"
                             + " sync_binlog 1");
         } else {
-            reasons.add(setting + ": tokens survive a crash of the server");
+            reasons.add(setting + ": " + stored + " survive a crash of the server");
         }
+    }
+
+    private void losesCommits(Fault... faults) {
+        claims.without(Property.EXCLUSION, faults).without(Property.TOKEN_ORDER, faults);
     }
 
     /** Handles a setting with which each commit is written to the operating system, but not synced. */
@@ -235,7 +296,7 @@ final class MySqlGuarantees {
         if (settings.assumes(Assumption.DURABLE_STORAGE)) {
             assume(Assumption.DURABLE_STORAGE, setting);
         } else {
-            claims.without(Property.TOKEN_ORDER, Fault.POWER_LOSS);
+            losesCommits(Fault.POWER_LOSS);
             reasons.add(setting + ": " + consequence + ", or assume=" + Option.word(Assumption.DURABLE_STORAGE)
                     + " if the storage needs no sync");
         }
@@ -244,7 +305,9 @@ final class MySqlGuarantees {
     private void checkFailover() {
         Optional<String> evidence = failoverEvidence();
         mayLoseTokens |= evidence.isPresent() || history.serverChanged();
-        String ifLossless = "if failovers lose no commit, set assume=" + Option.word(Assumption.LOSSLESS_FAILOVER);
+        String ifLossless = settings.usesLeaseTable()
+                ? "let a replica catch up before you promote it"
+                : "if failovers lose no commit, set assume=" + Option.word(Assumption.LOSSLESS_FAILOVER);
         if (history.serverChanged()) {
             // A takeover that has happened refutes the assumption that none does.
             allowFailover("the address has led to another server (" + MySqlErrors.IDENTITY_CHANGED + ")", ifLossless);
@@ -283,6 +346,10 @@ final class MySqlGuarantees {
 
     private void allowFailover(String evidence, String remedy) {
         claims.impossible(Fault.NODE_LOSS, Fault.NODE_PARTITION, Fault.MEMORY_PRESSURE);
+        if (settings.usesLeaseTable()) {
+            reasons.add(evidence + ": a server that takes over may lack the latest leases and tokens; " + remedy);
+            return;
+        }
         // The statement that increments the counter requires the named lock, so replaying its text changes nothing.
         String tokens = probe.variable("binlog_format").equalsIgnoreCase("STATEMENT")
                 ? "no tokens, because binlog_format is STATEMENT"

@@ -3,6 +3,8 @@ package dev.holdfast.lock.mysql;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
+import dev.holdfast.lock.mysql.internal.lease.LeaseBackend;
+import dev.holdfast.lock.mysql.internal.lease.LeaseSettings;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
@@ -14,8 +16,11 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Provides locks based on the named locks of one MySQL or MariaDB server: {@code
+ * Provides locks on MySQL or MariaDB: {@code
  * mysql://user:password@host[:port]/schema[?option=value]}. The scheme {@code mariadb} and JDBC URLs work too.
+ *
+ * <p>By default, a lock is a named lock, which ends with its connection. With {@code lease-table=true}, it is a row in a
+ * table, which survives restarts and works on Galera. The two modes do not exclude each other.
  *
  * <p>{@code docs/backends/mysql.md} describes the guarantees, options and failure modes.
  */
@@ -38,6 +43,9 @@ public final class MySqlLockProvider implements LockProvider {
      * <p>Each session keeps one connection: up to {@code sessions} of them, plus up to {@code waiting-sessions}
      * for contended locks, which is six by default. These connections never join a transaction of the caller. A pool
      * needs room for them besides the application's own work; while it is exhausted, locks are unavailable.
+     *
+     * <p>The lease table borrows up to {@code connections}, for a second at a time. Its renewals need a free connection,
+     * so a pool that stays exhausted ends all leases.
      */
     public static MySqlLockProvider on(DataSource source) {
         return new MySqlLockProvider(Objects.requireNonNull(source, "source"));
@@ -69,6 +77,11 @@ public final class MySqlLockProvider implements LockProvider {
     }
 
     @Override
+    public LockGuarantees declared(LockOptions options) {
+        return options.reader(options()).get(MySqlSettings.LEASE_TABLE) ? MySqlGuarantees.LEASE_TABLE : declared();
+    }
+
+    @Override
     public List<Option<?>> options() {
         return source == null ? MySqlSettings.OPTIONS : MySqlSettings.DATA_SOURCE_OPTIONS;
     }
@@ -77,11 +90,20 @@ public final class MySqlLockProvider implements LockProvider {
     public LockBackend open(LockOptions options, TimeSource time) throws BackendException {
         if (source != null) {
             MySqlSettings settings = MySqlSettings.readForDataSource(options);
-            return MySqlBackend.open(new ApplicationSource(source), settings, time);
+            return openBackend(new ApplicationSource(source), settings, time);
         }
         MySqlSettings settings = MySqlSettings.read(options);
-        return Backends.openWithRetries(
-                options, time, () -> MySqlBackend.open(new DriverSource(settings), settings, time));
+        return Backends.openWithRetries(options, time, () -> openBackend(new DriverSource(settings), settings, time));
+    }
+
+    private static LockBackend openBackend(ConnectionSource source, MySqlSettings settings, TimeSource time)
+            throws BackendException {
+        MySqlBackend.initializeLateClasses();
+        if (!settings.usesLeaseTable()) {
+            return MySqlBackend.open(source, settings, time);
+        }
+        LeaseSettings table = settings.leaseTable().orElseThrow();
+        return LeaseBackend.open(new LeaseServer(source, settings, table.connections(), time), table, time);
     }
 
     @Override

@@ -4,12 +4,15 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.mysql.MySqlSettings.Assumption;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,13 +39,8 @@ record MySqlProbe(
             + "'server_id','hostname','port','datadir')";
 
     /** Probes the session's server. Only the replication state needs privileges. */
-    static MySqlProbe read(MySqlSession session, MySqlSettings settings) throws SQLException {
-        Map<String, String> variables = new TreeMap<>();
-        try (ResultSet rows = session.statement().executeQuery(SHOW_VARIABLES)) {
-            while (rows.next()) {
-                variables.put(rows.getString(1).toLowerCase(Locale.ROOT), String.valueOf(rows.getString(2)));
-            }
-        }
+    static MySqlProbe read(SqlSession session, MySqlSettings settings) throws SQLException {
+        Map<String, String> variables = readVariables(session.statement(), SHOW_VARIABLES);
         String version = variables.getOrDefault("version", "");
         if (MySqlDialect.of(version) != session.dialect()) {
             throw new LockConfigurationException(
@@ -57,6 +55,17 @@ record MySqlProbe(
                 ? SemiSync.probe(session, version)
                 : SemiSync.UNKNOWN;
         return new MySqlProbe(variables, session.schema(), replication, semiSync, JdbcRouting.of(session.url()));
+    }
+
+    /** Runs a {@code SHOW VARIABLES}, and returns a modifiable map with lower-case names. */
+    static Map<String, String> readVariables(Statement statement, String query) throws SQLException {
+        Map<String, String> variables = new TreeMap<>();
+        try (ResultSet rows = statement.executeQuery(query)) {
+            while (rows.next()) {
+                variables.put(rows.getString(1).toLowerCase(Locale.ROOT), String.valueOf(rows.getString(2)));
+            }
+        }
+        return variables;
     }
 
     private static boolean isTrue(@Nullable String value) {
@@ -76,11 +85,23 @@ record MySqlProbe(
         return MySqlDialect.of(variable("version"));
     }
 
-    /** Returns a value that differs between servers and survives a restart. MariaDB has no {@code server_uuid}. */
     String serverUuid() {
-        return dialect() == MySqlDialect.MARIADB
-                ? String.join("/", variable("server_id"), variable("hostname"), variable("port"), variable("datadir"))
-                : variable("server_uuid");
+        return serverUuid(variables);
+    }
+
+    /** Returns a value that differs between servers and survives a restart. MariaDB has no {@code server_uuid}. */
+    static String serverUuid(Map<String, String> variables) {
+        return MySqlDialect.of(variables.getOrDefault("version", "")) == MySqlDialect.MARIADB
+                ? Stream.of("server_id", "hostname", "port", "datadir")
+                        .map(name -> variables.getOrDefault(name, ""))
+                        .collect(Collectors.joining("/"))
+                : variables.getOrDefault("server_uuid", "");
+    }
+
+    /** Returns whether Galera certifies and replicates the server's commits. */
+    static boolean isGalera(Map<String, String> variables) {
+        return !Set.of("", "none").contains(variables.getOrDefault("wsrep_provider", ""))
+                && isTrue(variables.getOrDefault("wsrep_on", "ON"));
     }
 
     boolean isReadOnly() {

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Sessions use plain JDBC, because {@code JdbcTemplate} would join the calling thread's transaction.
  */
-final class MySqlSession {
+final class MySqlSession implements SqlSession {
     /** One or more statements that share a timeout. */
     interface Request<T> {
         T run(MySqlSession session) throws SQLException;
@@ -131,8 +131,8 @@ final class MySqlSession {
         requestDeadline = time.nanoTime() + timeoutNanos;
     }
 
-    /** Returns the session's statement, limited to the time left in the request. Call it for each execution. */
-    Statement statement() throws SQLException {
+    @Override
+    public Statement statement() throws SQLException {
         applyDeadline();
         return statement;
     }
@@ -191,11 +191,13 @@ final class MySqlSession {
         return identity.uuid().getLeastSignificantBits();
     }
 
-    MySqlDialect dialect() {
+    @Override
+    public MySqlDialect dialect() {
         return identity.dialect();
     }
 
-    String schema() {
+    @Override
+    public String schema() {
         return identity.schema();
     }
 
@@ -215,8 +217,8 @@ final class MySqlSession {
         return identity.connectionId();
     }
 
-    /** Returns the JDBC URL. It may contain a password, so it must not appear in messages. */
-    String url() throws SQLException {
+    @Override
+    public String url() throws SQLException {
         return String.valueOf(connection.getMetaData().getURL());
     }
 
@@ -300,8 +302,8 @@ final class MySqlSession {
         var unused = closed.thenRun(action);
     }
 
-    /** Closes an idle session cleanly. Resetting a borrowed connection takes a few round trips. */
-    void close(long timeoutNanos) {
+    @Override
+    public void close(long timeoutNanos) {
         try {
             startRequest(timeoutNanos);
             applyDeadline();
@@ -315,8 +317,8 @@ final class MySqlSession {
         }
     }
 
-    /** Closes the session immediately, even during a request. */
-    void abort() {
+    @Override
+    public void abort() {
         try {
             abort(connection);
         } finally {

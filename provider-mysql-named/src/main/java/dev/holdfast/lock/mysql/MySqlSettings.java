@@ -3,9 +3,11 @@ package dev.holdfast.lock.mysql;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
+import dev.holdfast.lock.mysql.internal.lease.LeaseSettings;
 import dev.holdfast.lock.spi.Tls;
 import dev.holdfast.lock.spi.support.CredentialsCache;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -30,6 +32,7 @@ import java.util.stream.Stream;
  * @param assume facts about the servers that the user vouches for
  * @param tls the TLS settings, if {@code tls} is true
  * @param sslMode how connections are secured
+ * @param leaseTable the options of the lease table; empty for named locks
  */
 record MySqlSettings(
         String server,
@@ -46,7 +49,8 @@ record MySqlSettings(
         CreateTable createTable,
         Set<Assumption> assume,
         Optional<Tls> tls,
-        SslMode sslMode) {
+        SslMode sslMode,
+        Optional<LeaseSettings> leaseTable) {
     /** Facts about the deployment that a probe cannot establish. */
     enum Assumption {
         NO_FAILOVER("no other server ever takes over"),
@@ -158,9 +162,26 @@ record MySqlSettings(
 
     static final Option<Set<Assumption>> ASSUME = Option.anyOf("assume", Assumption.class);
 
+    static final Option<Boolean> LEASE_TABLE = Option.flag("lease-table", false);
+
+    private static final Option<Duration> POLL_INTERVAL =
+            Option.duration("poll-interval", Duration.ofMillis(100), Duration.ofMillis(1), Duration.ofSeconds(5));
+
+    private static final Option<Integer> CONNECTIONS = Option.number("connections", 10, 4, 256);
+
+    private static final Option<Integer> BORROWED_CONNECTIONS = Option.number(CONNECTIONS.name(), 6, 4, 256);
+
     /** The options that apply with an application's data source. */
-    static final List<Option<?>> DATA_SOURCE_OPTIONS =
-            List.of(SESSIONS, BORROWED_WAITING_SESSIONS, FENCING, TOKENS, CREATE_TABLE, ASSUME);
+    static final List<Option<?>> DATA_SOURCE_OPTIONS = List.of(
+            SESSIONS,
+            BORROWED_WAITING_SESSIONS,
+            FENCING,
+            TOKENS,
+            CREATE_TABLE,
+            ASSUME,
+            LEASE_TABLE,
+            POLL_INTERVAL,
+            BORROWED_CONNECTIONS);
 
     static final List<Option<?>> OPTIONS = Stream.concat(
                     Stream.of(
@@ -170,6 +191,9 @@ record MySqlSettings(
                             TOKENS,
                             CREATE_TABLE,
                             ASSUME,
+                            LEASE_TABLE,
+                            POLL_INTERVAL,
+                            CONNECTIONS,
                             SSL_MODE,
                             CredentialsCache.PASSWORD_FILE,
                             Tls.VERIFY_HOST),
@@ -189,10 +213,16 @@ record MySqlSettings(
         in.require(!hosts.isEmpty(), "the host is missing; add one, as in mysql://user:password@localhost:3306/schema");
         in.require(
                 hosts.size() <= 1,
-                hosts.size() + " hosts are listed, but named locks are not replicated; name only the primary");
+                hosts.size() + " hosts are listed, but "
+                        + (in.get(LEASE_TABLE)
+                                ? "a URI takes one; name the primary or a proxy, or pass a DataSource"
+                                : "named locks are not replicated; name only the primary"));
         in.require(options.user().isPresent(), "the user is missing; add one, as in mysql://user:password@host/schema");
         in.require(
-                !in.get(FENCING) || !options.path().isEmpty(),
+                !in.get(LEASE_TABLE) || !options.path().isEmpty(),
+                "the schema for the lease table is missing; add one, as in mysql://user:password@host/schema");
+        in.require(
+                in.get(LEASE_TABLE) || !in.get(FENCING) || !options.path().isEmpty(),
                 "the schema for the token counter is missing; add one, as in mysql://user:password@host/schema, or"
                         + " set fencing=none");
         // NUL terminates a string in the MySQL protocol, so the rest would be read as another field.
@@ -228,7 +258,8 @@ record MySqlSettings(
                 in.get(CREATE_TABLE),
                 in.get(ASSUME),
                 tls,
-                tls.isEmpty() ? sslMode : verifiesHost ? SslMode.VERIFY_IDENTITY : SslMode.VERIFY_CA);
+                tls.isEmpty() ? sslMode : verifiesHost ? SslMode.VERIFY_IDENTITY : SslMode.VERIFY_CA,
+                readLeaseTable(options, in, CONNECTIONS));
         in.finish();
         return settings;
     }
@@ -252,9 +283,36 @@ record MySqlSettings(
                 in.get(CREATE_TABLE),
                 in.get(ASSUME),
                 Optional.empty(),
-                SslMode.DISABLED);
+                SslMode.DISABLED,
+                readLeaseTable(options, in, BORROWED_CONNECTIONS));
         in.finish();
         return settings;
+    }
+
+    private static Optional<LeaseSettings> readLeaseTable(
+            LockOptions options, LockOptions.Reader in, Option<Integer> connections) {
+        if (!in.get(LEASE_TABLE)) {
+            for (String name : List.of(POLL_INTERVAL.name(), connections.name())) {
+                in.require(options.option(name).isEmpty(), "option " + name + " needs lease-table=true");
+            }
+            return Optional.empty();
+        }
+        in.require(in.get(FENCING), "the lease table always has tokens; remove fencing=none");
+        in.require(
+                !in.get(ASSUME).contains(Assumption.LOSSLESS_FAILOVER),
+                "the lease table claims nothing through a failover; remove assume=lossless-failover, or use named locks");
+        return Optional.of(new LeaseSettings(
+                in.get(LockOptions.NAMESPACE),
+                in.get(LockOptions.OPERATION_TIMEOUT).toNanos(),
+                in.get(POLL_INTERVAL),
+                in.get(connections),
+                in.get(TOKENS) == Tokens.CLOCK,
+                in.get(CREATE_TABLE) != CreateTable.FALSE,
+                in.get(CREATE_TABLE) == CreateTable.LAZY));
+    }
+
+    boolean usesLeaseTable() {
+        return leaseTable.isPresent();
     }
 
     boolean assumes(Assumption assumption) {

@@ -32,7 +32,7 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
         UNKNOWN
     }
 
-    static ReplicationProbe readMySql(MySqlSession session, String version, boolean binaryLog) throws SQLException {
+    static ReplicationProbe readMySql(SqlSession session, String version, boolean binaryLog) throws SQLException {
         // MySQL 8.4 removed the old statement names, and early 8.0 releases lack the new ones.
         boolean oldNames = MySqlDialect.isBefore(version, 8, 4);
         int readers = binaryLog ? countLogReaders(session) : 0;
@@ -53,7 +53,7 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
     }
 
     /** MariaDB counts replicas in status variables, so only a stopped replication source needs a privilege. */
-    static ReplicationProbe readMariaDb(MySqlSession session) throws SQLException {
+    static ReplicationProbe readMariaDb(SqlSession session) throws SQLException {
         Map<String, Long> status = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         try (ResultSet rows = session.statement()
                 .executeQuery(
@@ -82,7 +82,7 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
      * this method counts the readers of the log that have announced a server UUID, which backup and change capture tools
      * do not do. If the user may not see that either, every reader counts.
      */
-    private static int countReplicas(MySqlSession session, boolean oldNames, int readers) throws SQLException {
+    private static int countReplicas(SqlSession session, boolean oldNames, int readers) throws SQLException {
         int listed = countRows(session, oldNames ? "SHOW SLAVE HOSTS" : "SHOW REPLICAS");
         if (listed != UNKNOWN || readers <= 0) {
             return listed != UNKNOWN ? listed : readers;
@@ -94,11 +94,12 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
         return announced == UNKNOWN ? readers : announced;
     }
 
-    private static int countLogReaders(MySqlSession session) throws SQLException {
+    private static int countLogReaders(SqlSession session) throws SQLException {
         try {
             // The sum is NULL if performance_schema is disabled.
-            Long senders = session.queryLong(
-                    "SELECT SUM(PROCESSLIST_COMMAND LIKE 'Binlog Dump%') FROM performance_schema.threads");
+            Long senders = MySqlSession.firstLong(session.statement()
+                    .executeQuery(
+                            "SELECT SUM(PROCESSLIST_COMMAND LIKE 'Binlog Dump%') FROM performance_schema.threads"));
             return senders == null || hasStatus(session, "'Performance_schema_thread_instances_lost'")
                     ? UNKNOWN
                     : senders.intValue();
@@ -109,11 +110,11 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
     }
 
     /** Returns whether any of these quoted status counters is above zero. Needs no privilege. */
-    private static boolean hasStatus(MySqlSession session, String names) throws SQLException {
+    private static boolean hasStatus(SqlSession session, String names) throws SQLException {
         return countRows(session, "SHOW GLOBAL STATUS WHERE Value<>'0' AND Variable_name IN (" + names + ")") > 0;
     }
 
-    private static int countRows(MySqlSession session, String query) throws SQLException {
+    private static int countRows(SqlSession session, String query) throws SQLException {
         try (ResultSet rows = session.statement().executeQuery(query)) {
             int count = 0;
             while (rows.next()) {
@@ -127,7 +128,7 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
     }
 
     /** Needs the privilege REPLICATION CLIENT, and falls back to the relay log without it. */
-    private static Upstream readUpstream(MySqlSession session, boolean oldNames) throws SQLException {
+    private static Upstream readUpstream(SqlSession session, boolean oldNames) throws SQLException {
         String role = oldNames ? "Slave" : "Replica";
         try (ResultSet channels = session.statement().executeQuery("SHOW " + role + " STATUS")) {
             Upstream upstream = Upstream.NONE;
@@ -149,7 +150,7 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
     }
 
     /** Needs the privilege REPLICATION SLAVE. Only a server with a configured source has a relay log. */
-    private static Upstream readRelayLog(MySqlSession session) throws SQLException {
+    private static Upstream readRelayLog(SqlSession session) throws SQLException {
         try (ResultSet events = session.statement().executeQuery("SHOW RELAYLOG EVENTS LIMIT 1")) {
             return events.next() ? Upstream.CONFIGURED : Upstream.NONE;
         } catch (SQLException e) {

@@ -33,12 +33,12 @@ record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
             + " WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status','Rpl_semi_sync_source_no_tx')";
 
     /** Reads the state for a probe, which also checks the filters of the binary log. They change only at a restart. */
-    static SemiSync probe(MySqlSession session, String version) throws SQLException {
+    static SemiSync probe(SqlSession session, String version) throws SQLException {
         return logsSchema(session, version) ? read(session) : UNKNOWN;
     }
 
     /** A commit that a filter keeps out of the log waits for no replica, and no counter reveals that. */
-    private static boolean logsSchema(MySqlSession session, String version) throws SQLException {
+    private static boolean logsSchema(SqlSession session, String version) throws SQLException {
         String query = MySqlDialect.isBefore(version, 8, 4) ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS";
         try (ResultSet row = session.statement().executeQuery(query)) {
             if (!row.next()) {
@@ -56,7 +56,7 @@ record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
         }
     }
 
-    static SemiSync read(MySqlSession session) throws SQLException {
+    static SemiSync read(SqlSession session) throws SQLException {
         try (ResultSet row = session.statement().executeQuery(QUERY)) {
             row.next();
             return new SemiSync(row.getBoolean(1), row.getBoolean(2), row.getLong(3));

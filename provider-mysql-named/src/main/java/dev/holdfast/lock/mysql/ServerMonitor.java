@@ -15,7 +15,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -59,14 +58,13 @@ final class ServerMonitor {
     private final TimeSource time;
     private final ProbeCache<State> cache;
     private final AtomicLong probesStarted = new AtomicLong();
-    private final AtomicReference<@Nullable String> schema = new AtomicReference<>();
+    private final SessionSchema schema = new SessionSchema();
+    private final LeaseTableWarning leaseTable = new LeaseTableWarning();
     private volatile @Nullable Sessions sessions;
 
-    // Orders publications to the cache, and guards the fields below.
+    // Orders publications to the cache, and guards the history.
     private final Mutex mutex = new Mutex();
-    private final Set<String> serversSeen = new HashSet<>();
-    private boolean returnedToEarlierServer;
-    private boolean replicaSeen;
+    private final ServerHistory servers = new ServerHistory();
 
     ServerMonitor(MySqlSettings settings, TimeSource time) {
         this.settings = settings;
@@ -93,7 +91,7 @@ final class ServerMonitor {
         }
         cache.setBaseline(first.observed());
         cache.probePeriodically();
-        return Objects.requireNonNull(schema.get());
+        return schema.name();
     }
 
     Witness witness() {
@@ -127,13 +125,7 @@ final class ServerMonitor {
 
     /** Throws if a new session has another schema than the first one, and so another counter. */
     void requireSameSchema(MySqlSession session) throws SQLException {
-        String first = schema.compareAndExchange(null, session.schema());
-        if (first != null && !first.equals(session.schema())) {
-            throw MySqlErrors.unusable("a connection has the schema \"" + session.schema()
-                    + "\", but the first one had \""
-                    + first + "\"; the schema selects the locks and their tokens, so give the locks a data source"
-                    + " whose schema never changes");
-        }
+        schema.requireSame(session);
     }
 
     /** Throws unless the session's server may grant locks. Sends no statement if the latest probe already says so. */
@@ -151,6 +143,7 @@ final class ServerMonitor {
     /** Probes the session's server, publishes the result, and returns the reasons not to lock on that server. */
     List<String> probe(MySqlSession session) throws SQLException {
         long sequence = probesStarted.incrementAndGet();
+        leaseTable.check(session);
         MySqlProbe probe = MySqlProbe.read(session, settings);
         List<String> problems = MySqlGuarantees.problems(probe, settings);
         String uuid = probe.serverUuid();
@@ -167,11 +160,9 @@ final class ServerMonitor {
                 return problems;
             }
             session.setServerUuid(uuid);
-            returnedToEarlierServer |= !serversSeen.add(uuid) && moved;
-            replicaSeen |= probe.replication().replicas() > 0;
+            MySqlGuarantees.History history = servers.add(uuid, moved, probe);
             // A slow probe of a process that has since died must not replace the probe of its successor.
             if (moved || sequence > previous.sequence()) {
-                var history = new MySqlGuarantees.History(replicaSeen, serversSeen.size() > 1, returnedToEarlierServer);
                 // A read-only server grants nothing, so the earlier claims stand. Lowering them during a switchover
                 // would end the waits of clients with requirements.
                 boolean paused = probe.isReadOnly() && previous.sequence() > 0;

@@ -6,7 +6,6 @@ import dev.holdfast.lock.spi.TimeSource;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.SQLTransientConnectionException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 /** Opens, configures and closes sessions. */
 final class SessionFactory {
     private static final System.Logger LOG = System.getLogger(SessionFactory.class.getPackageName());
-    private static final long CLOSE_TIMEOUT = Duration.ofMillis(300).toNanos();
 
     /** Is below the interval between probes. */
     private static final long ADDRESS_CHECK_AGE = Duration.ofSeconds(5).toNanos();
@@ -51,7 +49,7 @@ final class SessionFactory {
     MySqlSession open(boolean shared, Duration lease, long timeoutNanos) throws BackendException {
         try {
             Credentials login = settings.credentials().current();
-            Connection connection = source.connect(millis(timeoutNanos));
+            Connection connection = source.connect(JdbcSettings.millis(timeoutNanos));
             try {
                 return configure(connection, login, shared, lease, Math.min(timeoutNanos, settings.operationTimeout()));
             } catch (SQLException | RuntimeException | Error e) {
@@ -59,12 +57,7 @@ final class SessionFactory {
                 throw e;
             }
         } catch (SQLException e) {
-            // Pools report exhaustion with this exception type.
-            throw e instanceof SQLTransientConnectionException && source.isBorrowed()
-                    ? MySqlErrors.unavailable(
-                            settings.server(), source.timeoutMessage() + " (" + e.getMessage() + ")", e)
-                    : MySqlErrors.connectFailed(
-                            settings.server(), settings.tls().isPresent(), e);
+            throw MySqlErrors.connectFailed(source, settings, e);
         }
     }
 
@@ -83,27 +76,14 @@ final class SessionFactory {
         }
     }
 
-    private static int millis(long nanos) {
-        return (int) Math.min(Integer.MAX_VALUE, nanos / 1_000_000 + 1);
-    }
-
     private MySqlSession configure(
             Connection connection, Credentials login, boolean shared, Duration lease, long timeoutNanos)
             throws SQLException {
         String version = connection.getMetaData().getDatabaseProductVersion();
         MySqlDialect dialect = MySqlDialect.of(version);
         String isolation = dialect.isolationVariable(version);
-        int millis = millis(timeoutNanos);
-        int networkTimeout = connection.getNetworkTimeout();
-        connection.setNetworkTimeout(Runnable::run, millis);
-        boolean autoCommit = connection.getAutoCommit();
-        boolean readOnly = connection.isReadOnly();
-        if (!autoCommit) {
-            connection.setAutoCommit(true);
-        }
-        if (readOnly) {
-            connection.setReadOnly(false);
-        }
+        int millis = JdbcSettings.millis(timeoutNanos);
+        JdbcSettings earlier = JdbcSettings.replace(connection, millis);
 
         // Unlike an unwrapped connection, an unwrapped statement stops working if the pool takes the connection back.
         Statement pooled = connection.createStatement();
@@ -138,9 +118,7 @@ final class SessionFactory {
                 statement.execute(MySqlDialect.RELEASE_ALL);
                 statement.execute(restoreSettings);
                 pooled.close();
-                connection.setAutoCommit(autoCommit);
-                connection.setReadOnly(readOnly);
-                connection.setNetworkTimeout(Runnable::run, networkTimeout);
+                earlier.restore(connection);
             }
         };
         MySqlSession session = new MySqlSession(
@@ -257,37 +235,12 @@ final class SessionFactory {
 
     /** Closes an idle session on the calling thread. */
     void close(MySqlSession session) {
-        session.close(CLOSE_TIMEOUT);
+        SessionCloser.close(session);
     }
 
-    /** Closes the sessions and the source. Waits briefly, so that borrowed connections return to their pool reset. */
+    /** Closes the sessions and the source. */
     void shutDown(List<MySqlSession> idle, List<MySqlSession> busy) {
-        long deadline = time.nanoTime() + CLOSE_TIMEOUT;
-        List<CompletableFuture<Void>> closing = idle.stream()
-                .map(session -> CompletableFuture.runAsync(() -> close(session), SessionFactory::startCloser))
-                .toList();
-        busy.forEach(session -> startCloser(session::abort));
-        try {
-            time.await(CompletableFuture.allOf(closing.toArray(CompletableFuture<?>[]::new)), deadline);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-        for (int i = 0; i < idle.size(); i++) {
-            if (!closing.get(i).isDone()) {
-                startCloser(idle.get(i)::abort);
-            }
-        }
+        SessionCloser.closeAll(time, idle, busy);
         source.close();
-    }
-
-    /** Runs a task without the client's executor, which has stopped if the client was closed while it connected. */
-    static void startCloser(Runnable task) {
-        try {
-            Thread closer = new Thread(task, "holdfast-mysql-close");
-            closer.setDaemon(true);
-            closer.start();
-        } catch (OutOfMemoryError noThread) {
-            task.run();
-        }
     }
 }

@@ -317,7 +317,7 @@ final class SessionPool {
     /** Closes the connection of a session that has left the pool. */
     private void dispose(MySqlSession session, boolean abort) {
         try {
-            SessionFactory.startCloser(abort ? session::abort : () -> factory.close(session));
+            SessionCloser.start(abort ? session::abort : () -> factory.close(session));
         } catch (RuntimeException | Error noThread) {
             session.abort();
         }

@@ -6,12 +6,30 @@ import java.sql.SQLException;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
-/** Reads a session's schema, which holds the token counter and is part of the name of every lock. */
+/** Reads the schema of a client's sessions, which selects its locks and their tokens, and so must never change. */
 final class SessionSchema {
     static final String COLUMNS = "DATABASE(),HEX(CONVERT(DATABASE() USING utf8mb4)),@@lower_case_table_names";
 
-    private SessionSchema() {}
+    private final AtomicReference<@Nullable String> expected = new AtomicReference<>();
+
+    /** Returns the schema of the first session. */
+    String name() {
+        return Objects.requireNonNull(expected.get());
+    }
+
+    /** Throws if a new session has another schema than the first one. */
+    void requireSame(SqlSession session) throws SQLException {
+        String first = expected.compareAndExchange(null, session.schema());
+        if (first != null && !first.equals(session.schema())) {
+            throw MySqlErrors.unusable("a connection has the schema \"" + session.schema()
+                    + "\", but the first one had \""
+                    + first + "\"; the schema selects the locks and their tokens, so give the locks a data source"
+                    + " whose schema never changes");
+        }
+    }
 
     /** Returns the schema from {@link #COLUMNS}, or an empty string if there is none. */
     static String read(ResultSet row, int first) throws SQLException {

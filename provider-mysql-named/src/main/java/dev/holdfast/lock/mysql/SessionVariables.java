@@ -24,8 +24,12 @@ record SessionVariables(long idleTimeout, long rowWait, long tableWait, int auto
      * COMMITTED, a server with {@code binlog_format=STATEMENT} rejects every increment.
      */
     static SessionVariables forLocks(int idleTimeout, int operationTimeoutMillis) {
-        long wait = Math.max(1, operationTimeoutMillis / 2000);
+        long wait = lockWaitSeconds(operationTimeoutMillis);
         return new SessionVariables(idleTimeout, wait, wait, 1, "REPEATABLE-READ");
+    }
+
+    static long lockWaitSeconds(int operationTimeoutMillis) {
+        return Math.max(1, operationTimeoutMillis / 2000);
     }
 
     /** Returns the columns that {@link #read} expects. */

@@ -1,6 +1,9 @@
 /**
  * Locks on the named locks of one MySQL or MariaDB server, with fencing tokens from a table.
  *
+ * <p>The option {@code lease-table=true} selects another algorithm, which the package {@code internal.lease} explains.
+ * The classes named {@code Lease*} give it connections and guarantees.
+ *
  * <p><b>Algorithm.</b> A session takes a lock with {@code GET_LOCK}, and then commits the increment of a counter, which
  * is the token. Uncontended locks share a few sessions. A waiter blocks at the server in a dedicated session. A renewal
  * checks that the session still holds the lock, and a release calls {@code RELEASE_LOCK}.

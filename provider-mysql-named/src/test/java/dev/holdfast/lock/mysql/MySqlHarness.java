@@ -92,13 +92,7 @@ final class MySqlHarness implements Harness {
 
     @Override
     public boolean isSeenToSync(Callable<?> write) throws Exception {
-        // MariaDB counts the syncs of its log together with those of its data files.
-        String query = server.queryOne("SELECT VERSION()").contains("MariaDB")
-                ? "SELECT VARIABLE_VALUE FROM information_schema.global_status WHERE VARIABLE_NAME='Innodb_data_fsyncs'"
-                : "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME='Innodb_os_log_fsyncs'";
-        long before = server.queryNumber(query);
-        write.call();
-        return server.queryNumber(query) > before;
+        return server.syncsDuring(write);
     }
 
     @Override

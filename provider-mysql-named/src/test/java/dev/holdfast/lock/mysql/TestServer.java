@@ -5,6 +5,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.sql.Connection;
 import java.sql.ResultSet;
@@ -13,6 +14,7 @@ import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.testcontainers.images.builder.Transferable;
 
@@ -36,6 +38,41 @@ final class TestServer implements AutoCloseable {
             files.forEach((path, text) -> container.withCopyToContainer(Transferable.of(text, 0644), path));
         });
         node = servers.nodes().get(0);
+    }
+
+    TestServer(Node node) {
+        this.node = node;
+    }
+
+    /** Starts a MySQL server whose wall clock can jump. */
+    static TestServer withClock(String... settings) {
+        Node node = Node.of(
+                "mysql",
+                IMAGE,
+                3306,
+                TestServer::acceptsLogin,
+                container -> container
+                        .withEnv("MYSQL_ROOT_PASSWORD", PASSWORD)
+                        .withEnv("MYSQL_DATABASE", SCHEMA)
+                        .withCommand(command(settings).toArray(String[]::new)));
+        return new TestServer(
+                node.withClock(TestServer::readClock).withDisk("/var/lib/mysql").start());
+    }
+
+    private static boolean acceptsLogin(InetSocketAddress at) throws IOException {
+        return readClock(at) > 0;
+    }
+
+    private static long readClock(InetSocketAddress at) throws IOException {
+        try (Connection connection = dataSource(at, "&connectTimeout=2000&socketTimeout=2000")
+                        .getConnection();
+                Statement statement = connection.createStatement();
+                ResultSet row = statement.executeQuery("SELECT ROUND(1000 * UNIX_TIMESTAMP(NOW(3)))")) {
+            row.next();
+            return row.getLong(1);
+        } catch (SQLException e) {
+            throw new IOException(e);
+        }
     }
 
     /** Starts a server with these command-line options. The binary log is off by default. */
@@ -180,6 +217,17 @@ final class TestServer implements AutoCloseable {
 
     long queryNumber(String query) throws SQLException {
         return Long.parseLong(queryOne(query));
+    }
+
+    /** Runs a write, and returns whether the server has synced its log meanwhile. */
+    boolean syncsDuring(Callable<?> write) throws Exception {
+        // MariaDB counts the syncs of its log together with those of its data files.
+        String query = queryOne("SELECT VERSION()").contains("MariaDB")
+                ? "SELECT VARIABLE_VALUE FROM information_schema.global_status WHERE VARIABLE_NAME='Innodb_data_fsyncs'"
+                : "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME='Innodb_os_log_fsyncs'";
+        long before = queryNumber(query);
+        write.call();
+        return queryNumber(query) > before;
     }
 
     /** Returns the named lock of a lock in the default namespace. */

@@ -1,0 +1,118 @@
+package dev.holdfast.lock.mysql.internal.lease;
+
+import dev.holdfast.lock.LockConfigurationException;
+import dev.holdfast.lock.spi.support.PollingBackend.Grant;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.UUID;
+
+/** Creates the tables, and checks that leases work on them. The tables are stored format 6, and never change. */
+final class LeaseSchema {
+    private static final List<String> CREATE_TABLES = List.of(
+            "CREATE TABLE IF NOT EXISTS holdfast_lease (id CHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL"
+                    + " PRIMARY KEY, namespace VARCHAR(64) NOT NULL, name VARCHAR(1024) NOT NULL, owner VARCHAR(64) NULL,"
+                    + " token BIGINT NOT NULL, expires_at DATETIME(6) NOT NULL) ENGINE=InnoDB CHARSET=utf8mb4"
+                    + " COLLATE=utf8mb4_bin",
+            "CREATE TABLE IF NOT EXISTS holdfast_lease_floor (id INT NOT NULL PRIMARY KEY, token BIGINT NOT NULL)"
+                    + " ENGINE=InnoDB");
+
+    private static final int ACCESS_DENIED = 1142;
+
+    /** Outlasts a stalled test. The sweeper deletes the row of a test that did not finish. */
+    private static final Duration TEST_LEASE = Duration.ofMinutes(10);
+
+    /** No client can have this namespace. */
+    private static final LeaseTable TEST_LOCKS = new LeaseTable("(test)", true);
+
+    private LeaseSchema() {}
+
+    /** Throws unless the client may grant locks on the tables. */
+    static void prepare(Statement statement, boolean mayCreate) throws SQLException {
+        if (engines(statement).size() < CREATE_TABLES.size()) {
+            create(statement, mayCreate);
+        }
+        if (!engines(statement).stream().allMatch("InnoDB"::equalsIgnoreCase)) {
+            throw unsuitable("holdfast_lease or holdfast_lease_floor is not an InnoDB table, so a crash can lose"
+                    + " leases or tokens; convert both with ALTER TABLE ... ENGINE=InnoDB");
+        }
+        List<String> expiryType = query(
+                statement,
+                "SELECT CONCAT(DATA_TYPE, DATETIME_PRECISION) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA ="
+                        + " DATABASE() AND TABLE_NAME = 'holdfast_lease' AND COLUMN_NAME = 'expires_at'");
+        if (expiryType.stream().noneMatch("datetime6"::equalsIgnoreCase)) {
+            throw unsuitable("holdfast_lease has no column expires_at of the type DATETIME(6), so leases could end"
+                    + " early; define the tables as follows: " + migration());
+        }
+        testLock(statement);
+        // This statement checks the sweeper's privileges, and locks no row.
+        statement.executeUpdate("INSERT INTO holdfast_lease_floor (id, token) SELECT 1, 0 FROM DUAL WHERE FALSE"
+                + " ON DUPLICATE KEY UPDATE token = token");
+    }
+
+    private static void create(Statement statement, boolean mayCreate) throws SQLException {
+        if (!mayCreate) {
+            throw missing("create-table is false");
+        }
+        try {
+            for (String sql : CREATE_TABLES) {
+                statement.execute(sql);
+            }
+        } catch (SQLException e) {
+            if (e.getErrorCode() == ACCESS_DENIED) {
+                throw missing("the user lacks the privilege CREATE");
+            }
+            throw e;
+        }
+    }
+
+    /** A lost generated key would make every lock seem busy, and a repeated one would grant a busy lock. */
+    private static void testLock(Statement statement) throws SQLException {
+        String name = UUID.randomUUID().toString();
+        OptionalLong token = TEST_LOCKS.take(statement, name, "holder", TEST_LEASE);
+        boolean works = token.isPresent()
+                && TEST_LOCKS.take(statement, name, "rival", TEST_LEASE).isEmpty()
+                && TEST_LOCKS.take(statement, name, "holder", TEST_LEASE).equals(token)
+                && TEST_LOCKS.extend(statement, new Grant(name, "holder", token.getAsLong()), TEST_LEASE);
+        TEST_LOCKS.delete(statement, name);
+        if (!works) {
+            throw unsuitable("a test lock gave a wrong result; connect without any proxy or JDBC wrapper that changes"
+                    + " generated keys, and check that the tables are defined as follows: " + migration());
+        }
+    }
+
+    private static List<String> engines(Statement statement) throws SQLException {
+        return query(
+                statement,
+                "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()"
+                        + " AND TABLE_NAME IN ('holdfast_lease', 'holdfast_lease_floor')");
+    }
+
+    private static List<String> query(Statement statement, String query) throws SQLException {
+        List<String> values = new ArrayList<>();
+        try (ResultSet rows = statement.executeQuery(query)) {
+            while (rows.next()) {
+                values.add(String.valueOf(rows.getString(1)));
+            }
+        }
+        return values;
+    }
+
+    private static String migration() {
+        return String.join("; ", CREATE_TABLES) + ";";
+    }
+
+    private static LockConfigurationException missing(String obstacle) {
+        return unsuitable("holdfast_lease or holdfast_lease_floor is missing or hidden from this user, and " + obstacle
+                + "; the user needs SELECT, INSERT, UPDATE and DELETE on both, and the owner of the schema must run: "
+                + migration());
+    }
+
+    private static LockConfigurationException unsuitable(String problem) {
+        return new LockConfigurationException("Cannot use the lease table", List.of(problem));
+    }
+}

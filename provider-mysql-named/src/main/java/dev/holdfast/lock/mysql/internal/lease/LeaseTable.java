@@ -1,0 +1,225 @@
+package dev.holdfast.lock.mysql.internal.lease;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.NameHashing;
+import dev.holdfast.lock.spi.support.PollingBackend.Grant;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/**
+ * The statements on the leases of one namespace.
+ *
+ * <p><b>Exclusion.</b> Each statement tests and changes a row under InnoDB's row lock. On Galera, only the first of two
+ * concurrent changes of a row commits. A statement sees the time at which it started, so a delay can make a free lock
+ * seem busy, but never the reverse. The client counts a lease from before its request.
+ *
+ * <p>Every statement that confirms a lease moves the expiry by at least a microsecond. The confirmation is therefore a
+ * commit, which a replica or a Galera minority cannot give, and which the driver counts even with {@code
+ * useAffectedRows}.
+ *
+ * <p><b>Tokens.</b> A new token exceeds the row's token and the floor. A row is deleted only after the floor has reached
+ * its token. An acquire holds a shared lock on the floor, so it cannot combine an old floor with a deleted row. Neither
+ * step depends on the clock, which only keeps tokens rising after a server has lost commits.
+ *
+ * <p>Text reaches the server as hexadecimal literals, which no character set or SQL mode can change.
+ */
+final class LeaseTable {
+    /** Local time would repeat an hour when summer time ends. */
+    private static final String NOW = "UTC_TIMESTAMP(6)";
+
+    private static final String HELD = "(owner IS NOT NULL AND expires_at > " + NOW + ")";
+    private static final String IDLE = "expires_at < " + NOW + " - INTERVAL 1 MINUTE";
+    private static final String CLOCK_TOKEN = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', " + NOW + ")";
+    private static final String ABOVE_FLOOR =
+            "COALESCE((SELECT token FROM holdfast_lease_floor WHERE id = 1 LOCK IN SHARE MODE), 0) + 1";
+
+    /**
+     * Is true on a writable server, and fails the statement with an overflow on a read-only one. The server itself lets
+     * privileged users write, so they could go on locking on a demoted primary. A false condition would look like a
+     * busy or lost lock, and SQL has no function that raises an error.
+     */
+    private static final String WRITABLE = "~0 + (CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF')) > 0";
+
+    private static final int NO_SUCH_TABLE = 1146;
+    private static final int READ_ONLY = 1290;
+    private static final int OUT_OF_RANGE = 1690;
+
+    private final String namespace;
+    private final String lowestToken;
+
+    LeaseTable(String namespace, boolean clockTokens) {
+        this.namespace = namespace;
+        this.lowestToken = clockTokens ? "GREATEST(" + CLOCK_TOKEN + ", " + ABOVE_FLOOR + ")" : ABOVE_FLOOR;
+    }
+
+    /**
+     * Takes a lock and returns its token, or returns empty if it is busy.
+     *
+     * <p>The server returns the last argument of {@code LAST_INSERT_ID} as the generated key, and 0 means none. The
+     * assignments give the same result whether or not each sees those before it, which depends on MariaDB's SQL mode.
+     */
+    OptionalLong take(Statement statement, String name, String owner, Duration lease) throws SQLException {
+        String me = text(owner);
+        String granted = "IF(" + HELD + ", IF(owner = " + me + ", token, 0), GREATEST(token + 1, " + lowestToken + "))";
+        String sql = "INSERT INTO holdfast_lease (id, namespace, name, owner, token, expires_at)"
+                + " VALUES (IF(" + WRITABLE + ", " + id(name) + ", NULL), " + text(namespace) + ", " + text(name)
+                + ", " + me + ", LAST_INSERT_ID(" + lowestToken + "), " + after(lease) + ")"
+                + " ON DUPLICATE KEY UPDATE token = GREATEST(token, LAST_INSERT_ID(" + granted + ")),"
+                + " owner = IF(" + HELD + ", owner, " + me + "),"
+                + " expires_at = IF(" + HELD + " AND owner <> " + me + ", expires_at, " + extended(lease) + ")";
+        try {
+            statement.executeUpdate(sql, Statement.RETURN_GENERATED_KEYS);
+        } catch (SQLException e) {
+            throw explained(e);
+        }
+        try (ResultSet keys = statement.getGeneratedKeys()) {
+            return keys.next() && keys.getLong(1) > 0 ? OptionalLong.of(keys.getLong(1)) : OptionalLong.empty();
+        }
+    }
+
+    /** Never shortens the lease, which may include a minimum hold time. */
+    boolean extend(Statement statement, Grant grant, Duration lease) throws SQLException {
+        return updateLease(statement, "expires_at = " + extended(lease), heldBy(grant));
+    }
+
+    boolean expireAfter(Statement statement, Grant grant, Duration remaining) throws SQLException {
+        return updateLease(statement, "expires_at = " + after(remaining), heldBy(grant));
+    }
+
+    /** Keeps the row, because it has the token. The expiry then tells how long the name has been unused. */
+    boolean free(Statement statement, String name, String owner) throws SQLException {
+        return updateLease(statement, "owner = NULL, expires_at = " + NOW, heldBy(name, owner));
+    }
+
+    /** Deletes a row without raising the floor, so the name must never be used again. */
+    void delete(Statement statement, String name) throws SQLException {
+        write(statement, "DELETE FROM holdfast_lease WHERE id = " + id(name) + " AND " + WRITABLE);
+    }
+
+    /** Deletes up to {@code limit} rows of any namespace that have been free for a minute, and returns how many it found. */
+    static int deleteIdle(Statement statement, int limit) throws SQLException {
+        List<String> ids = new ArrayList<>();
+        long highest = 0;
+        try (ResultSet rows =
+                statement.executeQuery("SELECT id, token FROM holdfast_lease WHERE " + IDLE + " LIMIT " + limit)) {
+            while (rows.next()) {
+                ids.add("_ascii " + text(rows.getString(1)));
+                highest = Math.max(highest, rows.getLong(2));
+            }
+        }
+        if (!ids.isEmpty()) {
+            raiseFloor(statement, highest);
+            write(
+                    statement,
+                    "DELETE FROM holdfast_lease WHERE id IN (" + String.join(",", ids) + ") AND token <= " + highest
+                            + " AND " + IDLE + " AND " + WRITABLE);
+        }
+        return ids.size();
+    }
+
+    /** Always changes the row, so that the response waits until the floor is durable. */
+    static int raiseFloor(Statement statement, long floor) throws SQLException {
+        return write(
+                statement,
+                "INSERT INTO holdfast_lease_floor (id, token) VALUES (IF(" + WRITABLE + ", 1, NULL), " + floor + ")"
+                        + " ON DUPLICATE KEY UPDATE token = GREATEST(token + 1, " + floor + ")");
+    }
+
+    /** Reads a lock. With {@code onPrimary}, a proxy that sends plain queries to a replica cannot give a stale result. */
+    LockStatus inspect(Statement statement, String name, boolean onPrimary) throws SQLException {
+        return findHeld(statement, "id = " + id(name) + (onPrimary ? " AND " + WRITABLE + " FOR UPDATE" : "")).stream()
+                .findFirst()
+                .orElseGet(() -> new LockStatus(name, Optional.empty(), Optional.empty()));
+    }
+
+    List<LockStatus> heldLocks(Statement statement) throws SQLException {
+        return findHeld(statement, "namespace = " + text(namespace));
+    }
+
+    private static List<LockStatus> findHeld(Statement statement, String condition) throws SQLException {
+        List<LockStatus> locks = new ArrayList<>();
+        try (ResultSet rows = statement.executeQuery("SELECT HEX(name), owner, token, TIMESTAMPDIFF(MICROSECOND, " + NOW
+                + ", expires_at) FROM holdfast_lease WHERE " + HELD + " AND " + condition)) {
+            while (rows.next()) {
+                String name = new String(HexFormat.of().parseHex(rows.getString(1)), UTF_8);
+                Duration remaining = Duration.of(rows.getLong(4), ChronoUnit.MICROS);
+                LockStatus.Holder holder = new LockStatus.Holder(
+                        rows.getString(2), OptionalLong.of(rows.getLong(3)), Optional.of(remaining));
+                locks.add(new LockStatus(name, Optional.of(holder), Optional.empty()));
+            }
+        } catch (SQLException e) {
+            if (!isMissing(e)) {
+                throw explained(e);
+            }
+        }
+        return locks;
+    }
+
+    private static boolean updateLease(Statement statement, String assignments, String condition) throws SQLException {
+        String sql = "UPDATE holdfast_lease SET " + assignments + " WHERE " + WRITABLE + " AND " + condition;
+        try {
+            return write(statement, sql) > 0;
+        } catch (SQLException e) {
+            if (isMissing(e)) {
+                return false;
+            }
+            throw e;
+        }
+    }
+
+    private static int write(Statement statement, String sql) throws SQLException {
+        try {
+            return statement.executeUpdate(sql);
+        } catch (SQLException e) {
+            throw explained(e);
+        }
+    }
+
+    /** Replaces the overflow of {@link #WRITABLE} by the error that other users get from a read-only server. */
+    private static SQLException explained(SQLException e) {
+        return e.getErrorCode() == OUT_OF_RANGE
+                        && String.valueOf(e.getMessage()).contains("UNSIGNED")
+                ? new SQLException("the server is read-only", "HY000", READ_ONLY)
+                : e;
+    }
+
+    static boolean isMissing(SQLException e) {
+        return e.getErrorCode() == NO_SUCH_TABLE;
+    }
+
+    private String heldBy(Grant grant) {
+        return heldBy(grant.name(), grant.owner()) + " AND token = " + grant.token();
+    }
+
+    private String heldBy(String name, String owner) {
+        return "id = " + id(name) + " AND owner = " + text(owner) + " AND expires_at > " + NOW;
+    }
+
+    /** A namespace contains no slash. */
+    private String id(String name) {
+        return "'" + NameHashing.sha256Hex(namespace + "/" + name) + "'";
+    }
+
+    private static String extended(Duration lease) {
+        return "GREATEST(expires_at + INTERVAL 1 MICROSECOND, " + after(lease) + ")";
+    }
+
+    private static String after(Duration duration) {
+        return NOW + " + INTERVAL " + 1000 * Deadlines.ceilMillis(duration) + " MICROSECOND";
+    }
+
+    private static String text(String text) {
+        return "X'" + HexFormat.of().formatHex(text.getBytes(UTF_8)) + "'";
+    }
+}
