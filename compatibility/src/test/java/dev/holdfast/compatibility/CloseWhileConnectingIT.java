@@ -24,9 +24,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class CloseWhileConnectingIT {
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "postgresql", "mongodb"})
+    @ValueSource(
+            strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
     void noConnectionStaysOpen(String scheme) throws Exception {
-        LockProvider provider = ReleasedApiTest.provider(scheme);
+        LockProvider provider = ReleasedApiTest.provider(scheme.replace("-lease-table", ""));
         List<LinkRoute> routes = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
             // On a busy machine, loading a client library can take longer than the operation timeout.

@@ -41,6 +41,7 @@ class LongestOwnerIdIT {
         "redlock, ''",
         "zookeeper, ''",
         "etcd, ''",
+        "mysql, ?lease-table=true",
         "postgresql, ''",
         "mongodb, ''"
     })

@@ -19,6 +19,9 @@ import java.util.stream.Collectors;
 /** Running containers of one backend, with the URI that reaches them. */
 record Servers(List<Node> nodes, String uri, Closeable containers) implements AutoCloseable {
     static Servers start(String scheme) throws Exception {
+        if (scheme.equals("mysql-lease-table")) {
+            return start("mysql").with("?lease-table=true");
+        }
         if (scheme.startsWith("redis-")) {
             RedisDeployment redis = scheme.equals("redis-cluster") ? RedisCluster.start() : RedisSentinels.start();
             return new Servers(List.of(), redis.uri(), redis::close);

@@ -30,13 +30,15 @@ class SlowServerIT {
 
     @ParameterizedTest
     @Execution(ExecutionMode.CONCURRENT)
-    @ValueSource(strings = {"redis", "redlock", "etcd", "postgresql", "mongodb"})
+    @ValueSource(strings = {"redis", "redlock", "etcd", "postgresql", "mongodb", "mysql-lease-table"})
     void leaseSurvivesReplicationLag(String scheme) throws Exception {
         List<LaggingProxy> proxies = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
             String uri = servers.uri();
             for (Node node : servers.nodes()) {
-                LaggingProxy proxy = new LaggingProxy(node.address(), JOB.name());
+                // The lease table's renewals contain only a hash of the name.
+                LaggingProxy proxy =
+                        new LaggingProxy(node.address(), scheme.startsWith("mysql") ? "holdfast_lease" : JOB.name());
                 proxies.add(proxy);
                 uri = uri.replace(LockOptions.show(node.address()), proxy.address());
             }

@@ -57,15 +57,36 @@ class SqlInspectionIT {
 
     @Test
     void commandsThatInspectCreateNothingOnMySql() throws Exception {
-        assertCreateNothing(
-                Node.of(
-                        "mysql",
-                        "mysql:8.4",
-                        3306,
-                        at -> responds(mysql(at)),
-                        container ->
-                                container.withEnv("MYSQL_ROOT_PASSWORD", "test").withEnv("MYSQL_DATABASE", "locks")),
-                SqlInspectionIT::mysql);
+        assertCreateNothing(mysqlNode(), SqlInspectionIT::mysql);
+    }
+
+    private static Node mysqlNode() {
+        return Node.of(
+                "mysql",
+                "mysql:8.4",
+                3306,
+                at -> responds(mysql(at)),
+                container -> container.withEnv("MYSQL_ROOT_PASSWORD", "test").withEnv("MYSQL_DATABASE", "locks"));
+    }
+
+    @Test
+    void commandsThatInspectCreateNoLeaseTable() throws Exception {
+        assertCreateNothing(mysqlNode(), at -> mysql(at) + "&lease-table=true");
+    }
+
+    @Test
+    void leaseTableIsListedAndItsTokensAreRaised() throws Exception {
+        try (Node server = mysqlNode().start()) {
+            String url = mysql(server.address()) + "&lease-table=true";
+            assertThat(run("raise-tokens", "--above", "4000000000000000000", url))
+                    .as("%s", out)
+                    .isZero();
+            try (LockClient client = LockProviders.open(url);
+                    Lease lease = client.acquire(LockRequest.of("nightly").label("worker-1"))) {
+                assertThat(run("list", url)).isZero();
+                assertThat(out.toString()).contains(lease.name(), "worker-1", "4000000000000000001");
+            }
+        }
     }
 
     private void assertCreateNothing(Node node, Function<InetSocketAddress, String> urls) throws Exception {

@@ -420,6 +420,10 @@ class DataSourceIT {
                             "spring.datasource.password=second",
                             HIKARI + "catalog=shop")
                     .run(DataSourceIT::assertLocks);
+            runner.withPropertyValues("spring.datasource.password=second", "holdfast.options.lease-table=true")
+                    .run(DataSourceIT::assertLocks);
+            assertThat(root.queryForList("SELECT name FROM holdfast_lease", String.class))
+                    .containsExactly("sku");
             // The pool's password is outdated by now.
             runner.withPropertyValues("holdfast.options.password=second").run(DataSourceIT::assertLocks);
             runner.withPropertyValues(

@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Fencing;
+import dev.holdfast.lock.GuaranteeTable;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.Property;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.mysql.MySqlGuarantees.History;
 import dev.holdfast.lock.mysql.ReplicationProbe.Upstream;
@@ -202,5 +204,49 @@ class MySqlGuaranteesTest {
                 probe("group_replication_group_name", "a-b-c", "group_replication_single_primary_mode", "ON");
         assertThat(MySqlGuarantees.problems(single, settings(""))).isEmpty();
         assertThat(safety(single, "")).isEqualTo(Safety.EFFICIENCY);
+    }
+
+    @Test
+    void leaseTableClaimsExclusionOnlyWhereCommitsSurvive() {
+        String table = "?lease-table=true";
+        assertThat(evaluate(probe(), table).effective().exclusion())
+                .contains(Fault.CONNECTION_RESET, Fault.SERVER_RESTART, Fault.POWER_LOSS)
+                .doesNotContain(Fault.CLOCK_JUMP);
+        assertThat(evaluate(probe("sync_binlog", "0"), table).effective().exclusion())
+                .contains(Fault.SERVER_RESTART)
+                .doesNotContain(Fault.POWER_LOSS);
+        assertThat(evaluate(probe("innodb_flush_log_at_trx_commit", "0"), table)
+                        .effective()
+                        .exclusion())
+                .doesNotContain(Fault.SERVER_RESTART, Fault.POWER_LOSS);
+        assertThat(evaluate(probe(Upstream.NONE, 1), table).effective().survives(Property.EXCLUSION, Fault.FAILOVER))
+                .isFalse();
+    }
+
+    @Test
+    void leaseTableAcceptsGaleraButNoOtherClusterWithSeveralWriters() {
+        MySqlSettings table = settings("?lease-table=true");
+        MySqlProbe galera = probe("wsrep_on", "ON", "wsrep_provider", "libgalera_smm.so");
+        assertThat(MySqlGuarantees.problems(galera, table)).isEmpty();
+        assertThat(MySqlGuarantees.problems(galera, settings("")))
+                .singleElement()
+                .asString()
+                .contains("lease-table=true");
+        assertThat(MySqlGuarantees.problems(probe("wsrep_on", "OFF", "wsrep_provider", "libgalera_smm.so"), table))
+                .hasSize(1);
+        MySqlProbe group = probe("group_replication_group_name", "a", "group_replication_single_primary_mode", "OFF");
+        assertThat(MySqlGuarantees.problems(group, table))
+                .singleElement()
+                .asString()
+                .contains("multi-primary", "connect to a single primary");
+    }
+
+    @Test
+    void tableOfGuaranteesShowsBothModesAndItsJsonKeepsOneObjectPerProvider() {
+        GuaranteeTable table = GuaranteeTable.declared(new MySqlLockProvider());
+        assertThat(table.text().get(0)).containsPattern("mysql +mysql lease-table");
+        assertThat(table.json().replaceAll("\\s", ""))
+                .containsSubsequence("\"hold\":\"CONNECTION\"", "\"modes\":[{", "\"option\":\"lease-table=true\"")
+                .containsOnlyOnce("\"hold\":\"LEASE\"");
     }
 }

@@ -17,4 +17,12 @@ class MySqlHolderScenariosIT {
             scenario.assertSurvived(server.uri());
         }
     }
+
+    @ParameterizedTest
+    @EnumSource
+    void holderSurvivesOnTheLeaseTable(HolderScenario scenario) throws Exception {
+        try (TestServer server = TestServer.with()) {
+            scenario.assertSurvived(server.uri() + "?lease-table=true");
+        }
+    }
 }

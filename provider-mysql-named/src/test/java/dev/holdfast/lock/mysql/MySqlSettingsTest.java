@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class MySqlSettingsTest {
     @Test
@@ -81,5 +83,20 @@ class MySqlSettingsTest {
                                 () -> MySqlSettings.read(LockOptions.parse("mysql://a,b?sessions=0&nonsense=1")))
                         .problems())
                 .hasSize(5);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "db/app?poll-interval=1s, poll-interval needs lease-table=true",
+        "db/app?connections=8, connections needs lease-table=true",
+        "db/app?lease-table=true&fencing=none, remove fencing=none",
+        "db/app?lease-table=true&assume=lossless-failover, remove assume=lossless-failover",
+        "db?lease-table=true, the schema for the lease table is missing",
+        "'a,b/app?lease-table=true', name the primary or a proxy"
+    })
+    void optionsMustFitTheMode(String rest, String problem) {
+        assertThatThrownBy(() -> MySqlSettings.read(LockOptions.parse("mysql://app@" + rest)))
+                .isInstanceOf(LockConfigurationException.class)
+                .hasMessageContaining(problem);
     }
 }

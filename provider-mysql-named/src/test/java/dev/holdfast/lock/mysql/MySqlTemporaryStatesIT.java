@@ -109,7 +109,7 @@ class MySqlTemporaryStatesIT {
     /** A missing privilege lowers the guarantees. A temporary error in the same query must not. */
     @Test
     void temporaryErrorInAProbeIsNoEvidence() {
-        assertThatThrownBy(() -> open(Failing.on(server.dataSource(), "SHOW Replica STATUS", 1205)))
+        assertThatThrownBy(() -> open(Intercepted.failing(server.dataSource(), "SHOW Replica STATUS", 1205)))
                 .isInstanceOf(LockUnavailableException.class)
                 .hasMessageContaining("1205");
     }

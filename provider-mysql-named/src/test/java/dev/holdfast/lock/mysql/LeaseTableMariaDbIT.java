@@ -1,0 +1,65 @@
+package dev.holdfast.lock.mysql;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.LockClient;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Tests the lease table on MariaDB, with its default format of the binary log. */
+@Tag("full")
+class LeaseTableMariaDbIT {
+    private static final TestServer SERVER = TestServer.mariaDb("--log-bin=binlog", "--binlog-format=MIXED");
+
+    @AfterAll
+    static void stop() {
+        SERVER.close();
+    }
+
+    @Nested
+    class Schema extends LeaseSchemaContract {
+        Schema() {
+            super(SERVER);
+        }
+
+        /** The text of a write would fail on a read-only replica, and stop its replication. */
+        @Test
+        void binaryLogNeverGetsTheTextOfAWrite() throws Exception {
+            try (LockClient client = open()) {
+                client.raiseTokensAbove(tokenOf(client, JOB));
+                client.revoke("job", "nobody");
+            }
+            List<String> events = new ArrayList<>();
+            try (Connection admin = server.admin();
+                    Statement statement = admin.createStatement();
+                    ResultSet rows = statement.executeQuery(
+                            "SHOW BINLOG EVENTS IN '" + server.queryOne("SHOW MASTER STATUS") + "'")) {
+                while (rows.next()) {
+                    if (rows.getString("Info").contains("read_only")) {
+                        events.add(rows.getString("Event_type"));
+                    }
+                }
+            }
+            assertThat(events).containsOnly("Annotate_rows");
+
+            assertThatThrownBy(() ->
+                            open(TestServer.dataSource(server.address(), "&sessionVariables=binlog_format=STATEMENT")))
+                    .hasMessageContainingAll("binlog_format is STATEMENT", "ROW or MIXED");
+        }
+    }
+
+    @Nested
+    class Connections extends LeaseConnectionsContract {
+        Connections() {
+            super(SERVER, "mariadb");
+        }
+    }
+}
