@@ -435,7 +435,7 @@ public final class LockClient implements AutoCloseable {
 
     /**
      * Lists the other locks that {@link #revoke} would free as a side effect. The list is empty except on backends that
-     * can only end the holder's whole session, such as MySQL. Blocks for at most the operation timeout.
+     * can only end the holder's whole session, such as MySQL's named locks. Blocks for at most the operation timeout.
      *
      * @param holder the {@link LockStatus.Holder#id owner ID} of the holder
      * @return one line of text per lock, for display to an operator

@@ -27,14 +27,15 @@ public record LockStatus(String name, Optional<Holder> holder, Optional<List<Str
      * The holder of a lock.
      *
      * @param id the owner ID to pass to {@link LockClient#revoke}. It is usually the {@link Lease#id()} of the current
-     *     lease. On MySQL it identifies a connection, and for a lock shared with Redisson it is Redisson's owner ID
+     *     lease. For MySQL's named locks it identifies a connection, and for a lock shared with Redisson
+     *     it is Redisson's owner ID
      * @param token the fencing token, if the servers store it
      * @param remaining the time until the servers expire the lock unless it is renewed, if they track that time
      */
     public record Holder(String id, OptionalLong token, Optional<Duration> remaining) {
         /**
-         * Returns the holder's {@linkplain LockRequest#label label}, which is part of its owner ID. MySQL stores no owner
-         * ID, so there the result is the address of the holder's client, if the server reveals it.
+         * Returns the holder's {@linkplain LockRequest#label label}, which is part of its owner ID. MySQL's named locks
+         * have no owner ID, so there the result is the address of the holder's client, if the server reveals it.
          */
         public Optional<String> label() {
             return Labels.in(id);

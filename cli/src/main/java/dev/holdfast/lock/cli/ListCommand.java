@@ -22,8 +22,8 @@ import picocli.CommandLine.Parameters;
             "Shows the holder or the readers, and the waiters of a lock, as far as the backend knows them. Without --name,"
                     + " shows all held locks of the namespace.",
             "Each holder is shown by the ID that 'holdfast release --holder' takes: its owner ID (Lease.id(),"
-                    + " HOLDFAST_LEASE) or, on MySQL, its connection. Its label follows, if it has one; on MySQL that"
-                    + " is the client's address.",
+                    + " HOLDFAST_LEASE) or, for a named lock on MySQL, its connection. Its label follows, if it has one;"
+                    + " for a named lock that is the client's address.",
             "Example: holdfast list --name nightly redis://host"
         })
 final class ListCommand implements Callable<Integer> {

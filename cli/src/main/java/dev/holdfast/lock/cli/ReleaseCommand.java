@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
             "Revokes a lock from its holder, or from all its readers, after asking for confirmation.",
             "The holder may keep working until it notices; only a resource that checks fencing tokens is safe from it."
                     + " If another owner has acquired the lock in the meantime, nothing is revoked.",
-            "On MySQL, revoking ends the holder's connection. The command first lists the other locks that this frees.",
+            "On MySQL, revoking a named lock ends the holder's connection. The command first lists the other locks that this frees.",
             "Exits with 1 if nothing was released or, without --holder, if new readers hold the lock.",
             "Example: holdfast release --name nightly redis://host"
         })
