@@ -5,7 +5,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Warns a client with named locks, once, that other clients of its schema may use the lease table. */
 final class LeaseTableWarning {
-    private static final System.Logger LOG = System.getLogger(LeaseTableWarning.class.getPackageName());
+    /** The command-line tool prints the warnings of this logger. */
+    private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.options");
+
     private static final String TABLE_EXISTS = "EXISTS (SELECT 1 FROM information_schema.TABLES"
             + " WHERE TABLE_SCHEMA=DATABASE() AND TABLE_NAME='holdfast_lease')";
 

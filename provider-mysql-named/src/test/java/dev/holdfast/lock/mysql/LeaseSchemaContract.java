@@ -188,17 +188,21 @@ abstract class LeaseSchemaContract extends LeaseTableFixture {
 
     @Test
     void clientWithNamedLocksWarnsOnceAboutTheTable() throws Exception {
-        try (LoggedWarnings log = new LoggedWarnings(MySqlLockProvider.class);
+        try (LoggedWarnings log = new LoggedWarnings(LockClient.class);
                 Link link = Link.to(server::address)) {
             Clients.open(server.options()).close();
             open().close();
-            assertThat(log.messages()).isEmpty();
+            assertThat(log.messages()).noneMatch(message -> message.contains("holdfast_lease"));
             try (LockClient named = Clients.open(TestServer.options(link.address()))) {
                 link.cut();
                 link.mend();
                 tokenOf(named, JOB);
             }
-            assertThat(log.messages()).singleElement().asString().contains("holdfast_lease", "lease-table=true");
+            assertThat(log.messages())
+                    .filteredOn(message -> message.contains("holdfast_lease"))
+                    .singleElement()
+                    .asString()
+                    .contains("lease-table=true");
         }
     }
 }
