@@ -98,7 +98,7 @@ final class LeaseServer implements Database {
             // The sessions of a dropped user stay open, but lose their privileges on tables.
             boolean outdated =
                     MySqlErrors.isAccessDenied(e) && settings.credentials().mayBeOutdated(session.login());
-            broken = outdated || MySqlErrors.endsSession(e) || MySqlErrors.isNotPrimary(e);
+            broken = outdated || MySqlErrors.endsSession(e) || MySqlErrors.isNotPrimary(e) || session.mayLackQuorum(e);
             if (broken) {
                 // A restart, a switchover or a firewall usually affects the other sessions too.
                 monitor.probeNextSession();

@@ -25,6 +25,7 @@ final class LeaseSession implements SqlSession {
     private final Statement statement;
     private final MySqlDialect dialect;
     private final String schema;
+    private final boolean galera;
     private final String server;
     private final String restoreVariables;
 
@@ -53,7 +54,7 @@ final class LeaseSession implements SqlSession {
             throw MySqlErrors.unusable(
                     "binlog_format is STATEMENT, which cannot replicate the lease table; set it to ROW or MIXED");
         }
-        boolean galera = MySqlProbe.isGalera(variables);
+        galera = MySqlProbe.isGalera(variables);
         server = galera ? "Galera" : MySqlProbe.serverUuid(variables);
 
         // The server must give up on a locked table before the client does, or abandoned sessions pile up there.
@@ -83,6 +84,11 @@ final class LeaseSession implements SqlSession {
     /** Limits the wait for each response. */
     void setTimeout(long nanos) throws SQLException {
         connection.setNetworkTimeout(Runnable::run, JdbcSettings.millis(nanos));
+    }
+
+    /** Returns whether the error may come from a Galera node outside the majority, which reports a lock wait timeout. */
+    boolean mayLackQuorum(SQLException e) {
+        return galera && e.getErrorCode() == MySqlErrors.LOCK_WAIT_TIMEOUT;
     }
 
     /** Identifies the server. The nodes of a Galera cluster count as one server, because they share their leases. */

@@ -86,7 +86,9 @@ final class MySqlErrors {
             Map.entry(TOO_MANY_CONNECTIONS, "; raise max_connections, or connect fewer clients"),
             Map.entry(1203, "; raise max_user_connections" + SESSION_COUNT),
             Map.entry(1226, "; raise this user's limits" + SESSION_COUNT),
-            Map.entry(LOCK_WAIT_TIMEOUT, "; another session has locked one of Holdfast's tables, or all tables"),
+            Map.entry(
+                    LOCK_WAIT_TIMEOUT,
+                    "; another session has locked Holdfast's tables, or a Galera node has no quorum"),
             Map.entry(1044, CHECK_GRANTS),
             Map.entry(1045, CHECK_LOGIN),
             // MySQL assigns an unknown user a random authentication plugin, which may not be loaded.
