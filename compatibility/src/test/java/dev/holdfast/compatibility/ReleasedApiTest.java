@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -22,14 +21,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Compares the compiled modules with the frozen listings in {@code released/COMMIT}, which must never be regenerated.
+ * Compares the compiled modules with the frozen listings of the latest release, which must never be regenerated.
+ * They cover the earlier releases, because each release has passed this test against its predecessor.
  * A tool that compares jars, such as japicmp, would need the released jars and so fail in a source archive.
  *
  * <p>{@code redis-client} has no listing, because its packages are internal to the two Redis providers.
  */
 @Tag("slow")
 class ReleasedApiTest {
-    private static final Path RELEASED = Path.of("released");
+    private static final Path RELEASED = Path.of("released", Releases.LATEST);
 
     /** Also fails if a released enum gains a constant, which would break an exhaustive switch. */
     @ParameterizedTest
@@ -50,14 +50,10 @@ class ReleasedApiTest {
         "spring-integration, dev.holdfast.spring.integration.HoldfastLockRegistry"
     })
     void releasedSignaturesRemain(String module, Class<?> anchor) throws IOException {
-        String current = ApiListing.of(anchor);
-        for (Path listing : inEachRelease(module + ".txt")) {
-            String released = Files.readString(listing);
-            assertThat(released).contains(anchor.getName());
-            assertThat(ApiComparison.incompatibilities(released, current))
-                    .as(listing.toString())
-                    .isEmpty();
-        }
+        String released = Files.readString(RELEASED.resolve(module + ".txt"));
+        assertThat(released).contains(anchor.getName());
+        assertThat(ApiComparison.incompatibilities(released, ApiListing.of(anchor)))
+                .isEmpty();
     }
 
     @Test
@@ -69,7 +65,7 @@ class ReleasedApiTest {
     }
 
     static List<String> releasedOptions() throws IOException {
-        return linesOfEachRelease("options.txt");
+        return releasedLines("options.txt");
     }
 
     @ParameterizedTest
@@ -84,7 +80,7 @@ class ReleasedApiTest {
     }
 
     static List<String> releasedAliases() throws IOException {
-        return linesOfEachRelease("aliases.txt");
+        return releasedLines("aliases.txt");
     }
 
     @ParameterizedTest
@@ -101,23 +97,7 @@ class ReleasedApiTest {
                 .orElseThrow();
     }
 
-    /** Returns the file of every release that has it. */
-    private static List<Path> inEachRelease(String name) throws IOException {
-        try (Stream<Path> releases = Files.list(RELEASED)) {
-            List<Path> files = releases.map(release -> release.resolve(name))
-                    .filter(Files::exists)
-                    .sorted()
-                    .toList();
-            assertThat(files).as(name).isNotEmpty();
-            return files;
-        }
-    }
-
-    static List<String> linesOfEachRelease(String name) throws IOException {
-        List<String> lines = new ArrayList<>();
-        for (Path file : inEachRelease(name)) {
-            lines.addAll(Files.readAllLines(file));
-        }
-        return lines;
+    static List<String> releasedLines(String name) throws IOException {
+        return Files.readAllLines(RELEASED.resolve(name));
     }
 }

@@ -39,7 +39,7 @@ class ReleasedSpringPropertiesTest {
                 .getResources("classpath*:META-INF/spring-configuration-metadata.json")) {
             metadata.add(file.getContentAsString(StandardCharsets.UTF_8).replaceAll("\\s", ""));
         }
-        for (String property : ReleasedApiTest.linesOfEachRelease("spring-properties.txt")) {
+        for (String property : ReleasedApiTest.releasedLines("spring-properties.txt")) {
             String entry = "\"name\":\"" + property.replace(" ", "\",\"type\":\"") + "\"";
             assertThat(metadata.stream().anyMatch(file -> file.contains(entry)))
                     .as(property)
