@@ -447,13 +447,13 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             time.sleep(ms(2400));
             assertThat(lease.isHeld()).isTrue();
             time.sleep(ms(2700));
-            assertThat(bystander.state()).isNotEqualTo(LeaseState.HELD);
+            assertThat(bystander.state() == LeaseState.HELD).isEqualTo(besideABody);
             time.sleep(ms(2200));
             assertThat(outer.state()).isEqualTo(LeaseState.HELD);
             assertThat(lease.isHeld()).isFalse();
             assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
             join(closing);
-            assertThat(since(0)).isLessThan(ms(7400));
+            assertThat(since(0)).isLessThan(ms(besideABody ? 7500 : 7400));
         });
     }
 
@@ -478,6 +478,31 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                 assertThat(since(0)).isBetween(ms(endMillis), ms(endMillis + 200));
                 assertThat(server.isHeld("holdfast", "x")).isEqualTo(awaited);
             }
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anotherThreadKeepsItsLockWhileALastStepExtendsClosing(boolean awaited) throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            LockRequest y = LockRequest.of("y").lease(s(1));
+            CompletableFuture<ReleaseOutcome> worker = start(() -> {
+                Lease own = client.acquire(awaited ? y.awaitOnClose() : y);
+                time.sleep(s(7));
+                return own.release();
+            });
+            Lease loop = client.acquire(X);
+            time.sleep(ms(100));
+            link.delay(ms(10));
+            CompletableFuture<Boolean> closing = startClosing(client);
+            time.sleep(ms(2400));
+            assertThat(loop.isHeld()).isTrue();
+            time.sleep(ms(4400));
+            assertThat(other().tryAcquire(y)).isEmpty();
+            assertThat(join(worker)).isEqualTo(ReleaseOutcome.RELEASED);
+            assertThat(loop.release()).isEqualTo(ReleaseOutcome.RELEASED);
+            join(closing);
         });
     }
 }

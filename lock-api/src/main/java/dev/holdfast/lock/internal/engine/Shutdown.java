@@ -22,13 +22,10 @@ import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Closes an engine within the close timeout (rule C2): ends waits, waits for running work, tells the remaining
@@ -115,7 +112,8 @@ final class Shutdown {
                 awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt - releaseTime());
             }
             if (hasLastSteps()) {
-                endAndFree(usedByLastSteps().negate());
+                // The extension keeps the JVM alive for every holder, so no lease may end before it.
+                releaser.setCloseDeadline(timeoutAt + maxExtension + GRACE);
                 awaitHolders(this::isInLastStep, timeoutAt + maxExtension);
                 deadline = Deadlines.later(
                         deadline, Deadlines.earlier(time.nanoTime() + releaseTime(), timeoutAt + maxExtension));
@@ -141,16 +139,6 @@ final class Shutdown {
 
     private boolean hasLastSteps() {
         return maxExtension > 0 && client.table().openLocks().stream().anyMatch(this::isInLastStep);
-    }
-
-    /** A step can also rely on its thread's other locks, although the loop checks only one. */
-    private Predicate<HeldLock> usedByLastSteps() {
-        Set<Thread> threads = client.table().openLocks().stream()
-                .filter(this::isInLastStep)
-                .flatMap(lock -> Stream.ofNullable(lock.attempt().caller().thread()))
-                .collect(Collectors.toSet());
-        return lock ->
-                isInLastStep(lock) || threads.contains(lock.attempt().caller().thread());
     }
 
     /** A step that {@code isHeld()} has allowed during closing gets as much time as one that began just before it. */
