@@ -74,11 +74,11 @@ public final class HoldfastAutoConfiguration {
         return new ShutdownOrder(beans);
     }
 
-    /** Needs Spring Boot 3.2. Earlier versions would also drop their scheduler for a {@code SchedulingConfigurer}. */
+    /** Needs Spring Boot 3.2. */
     @Bean
     @ConditionalOnClass(name = "org.springframework.scheduling.config.TaskSchedulerRouter")
-    SchedulerCheck holdfastSchedulerCheck(LockedMethods methods, ListableBeanFactory beans) {
-        return new SchedulerCheck(methods, beans);
+    SchedulerCheck holdfastSchedulerCheck(LockedMethods methods, ConfigurableApplicationContext context) {
+        return new SchedulerCheck(methods, context);
     }
 
     /** Micrometer metrics. */

@@ -8,6 +8,7 @@ import dev.holdfast.spring.recipes.HourlyReport;
 import dev.holdfast.spring.shop.Shop;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
@@ -17,10 +18,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.annotation.Bean;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
@@ -65,6 +69,38 @@ class SchedulerThreadsTest {
             started.countDown();
             started.await();
         }
+    }
+
+    @AutoConfiguration(after = HoldfastAutoConfiguration.class)
+    static class OtherStarter {
+        @Bean
+        @ConditionalOnMissingBean
+        SchedulingConfigurer otherJob(CountDownLatch ran) {
+            return registrar -> registrar.addFixedDelayTask(ran::countDown, Duration.ofHours(1));
+        }
+    }
+
+    record NeedsConfigurer(SchedulingConfigurer injected) {}
+
+    @Test
+    void anotherStartersConditionalJobRuns() {
+        CountDownLatch ran = new CountDownLatch(1);
+        oneJob.withConfiguration(AutoConfigurations.of(OtherStarter.class))
+                .withBean(CountDownLatch.class, () -> ran)
+                .run(context -> {
+                    assertThat(context).hasBean("otherJob");
+                    Wait.until("the job has run", () -> ran.getCount() == 0);
+                });
+    }
+
+    @Test
+    void theApplicationsConfigurerCanBeInjectedByType() {
+        SchedulingConfigurer configurer = registrar -> {};
+        oneJob.withBean(SchedulingConfigurer.class, () -> configurer)
+                .withBean(NeedsConfigurer.class)
+                .run(context -> assertThat(
+                                context.getBean(NeedsConfigurer.class).injected())
+                        .isSameAs(configurer));
     }
 
     @Test

@@ -10,10 +10,13 @@ import java.util.Set;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.core.SpringVersion;
 import org.springframework.scheduling.TaskScheduler;
-import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 import org.springframework.scheduling.concurrent.ConcurrentTaskScheduler;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
@@ -26,19 +29,39 @@ import org.springframework.scheduling.config.TaskSchedulerRouter;
  * Warns if a cron job with {@code holdAtLeast} may have to wait for a thread. The job can then start after
  * another instance's hold has ended, and repeat the tick.
  *
- * <p>This configurer changes nothing. Spring calls it after the application's, because auto-configured beans come last.
+ * <p>Spring shows its registrar only to a {@code SchedulingConfigurer}, but such a bean would change the conditions and
+ * injection points of other starters. This listener therefore reads the registrar from a private field. It runs after
+ * Spring's post-processor has scheduled the tasks, because that listener has the same order and is created earlier.
  */
-public final class SchedulerCheck implements SchedulingConfigurer {
+public final class SchedulerCheck implements ApplicationListener<ContextRefreshedEvent> {
     private final LockedMethods methods;
-    private final BeanFactory beans;
+    private final ApplicationContext context;
 
-    public SchedulerCheck(LockedMethods methods, BeanFactory beans) {
+    public SchedulerCheck(LockedMethods methods, ApplicationContext context) {
         this.methods = methods;
-        this.beans = beans;
+        this.context = context;
     }
 
     @Override
-    public void configureTasks(ScheduledTaskRegistrar registrar) {
+    public void onApplicationEvent(ContextRefreshedEvent event) {
+        if (!event.getApplicationContext().equals(context)) {
+            return;
+        }
+        try {
+            for (Object processor : context.getBeansOfType(ScheduledAnnotationBeanPostProcessor.class, false, false)
+                    .values()) {
+                if (new DirectFieldAccessor(processor).getPropertyValue("registrar")
+                        instanceof ScheduledTaskRegistrar registrar) {
+                    check(registrar);
+                }
+            }
+        } catch (RuntimeException e) {
+            // Neither a test's stub of a scheduler nor a Spring version without the field may fail the startup.
+            LOG.log(System.Logger.Level.DEBUG, "Cannot check the threads of the scheduler", e);
+        }
+    }
+
+    private void check(ScheduledTaskRegistrar registrar) {
         // Spring wraps a task's runnable, so only the task's text names its method.
         Set<String> locked = methods.namesWithHoldAtLeast();
         if (registrar.getCronTaskList().stream().map(Task::toString).noneMatch(locked::contains)) {
@@ -64,7 +87,7 @@ public final class SchedulerCheck implements SchedulingConfigurer {
 
     private Map<Object, List<Task>> tasksByExecutor(ScheduledTaskRegistrar registrar) {
         Router router = new Router();
-        router.setBeanFactory(beans);
+        router.setBeanFactory(context.getAutowireCapableBeanFactory());
         try {
             TaskScheduler configured = Objects.requireNonNullElse(registrar.getScheduler(), router);
             return Stream.of(
@@ -74,9 +97,6 @@ public final class SchedulerCheck implements SchedulingConfigurer {
                             registrar.getFixedDelayTaskList())
                     .<Task>flatMap(List::stream)
                     .collect(Collectors.groupingBy(task -> router.executor(configured, task)));
-        } catch (RuntimeException noExecutor) {
-            // A test's stub of a scheduler must not fail the startup, and Spring reports a missing scheduler itself.
-            return Map.of();
         } finally {
             router.destroy();
         }
