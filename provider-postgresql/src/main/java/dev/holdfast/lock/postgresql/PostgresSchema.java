@@ -175,7 +175,11 @@ final class PostgresSchema {
             }
             // Another role may have created the objects in the meantime.
             if (!describe(session, schema).complete()) {
-                throw new SQLException(missing + ", and this role may not create them" + remedy, e.getSQLState(), e);
+                throw new SQLException(
+                        missing + ", and this role may not create them" + remedy
+                                + ", or set the option schema on all clients to a writable schema",
+                        e.getSQLState(),
+                        e);
             }
         }
     }

@@ -49,7 +49,8 @@ class PostgresSetupIT extends SchemaPerTest {
         LockOptions.Builder role = newRole();
         assertThatThrownBy(() -> client(role))
                 .isInstanceOf(LockRefusedException.class)
-                .hasMessageContaining("may not create them; run dev/holdfast/lock/postgresql/schema.sql");
+                .hasMessageContainingAll(
+                        "may not create them; run dev/holdfast/lock/postgresql/schema.sql", "option schema");
         server.run(PostgresSchema.script(), "GRANT SELECT, INSERT ON holdfast_locks TO " + schema);
         assertThatThrownBy(() -> client(role))
                 .isInstanceOf(LockRefusedException.class)

@@ -166,7 +166,8 @@ record RedisProbe(
                     + " Sentinel client");
         } else if ("slave".equals(server.info().get("role"))) {
             problems.add("the server is a replica of " + server.info().get("master_host") + ":"
-                    + server.info().get("master_port") + "; use the address of its primary");
+                    + server.info().get("master_port")
+                    + "; use the address of its primary, or redis-sentinel://HOSTS?master=NAME if Sentinels manage it");
         }
         String version = server.info().get("redis_version");
         if (version != null && majorVersion(version) < MIN_MAJOR_VERSION) {

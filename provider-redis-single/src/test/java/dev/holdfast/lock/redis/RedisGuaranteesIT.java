@@ -145,7 +145,8 @@ class RedisGuaranteesIT {
                 assertThat(assumed.reasons()).anyMatch(r -> r.startsWith("assumed: no replica is ever promoted"));
                 assertThatThrownBy(() -> open(replica.options()))
                         .isInstanceOf(LockConfigurationException.class)
-                        .hasMessageContaining("is a replica of " + primary.bridgeAddress() + ":6379");
+                        .hasMessageContainingAll(
+                                "is a replica of " + primary.bridgeAddress() + ":6379", "redis-sentinel://");
             }
         }
     }

@@ -12,6 +12,7 @@ import java.util.Map;
  * @param error the reason for that refusal
  */
 record NodeInfo(Map<String, String> fields, String error) {
+    private static final String SENTINEL_SCHEME = " redis-sentinel:// from holdfast-provider-redis-single";
     private static final int OLDEST_MAJOR_VERSION = 6;
 
     static NodeInfo of(ServerInfo server) {
@@ -26,12 +27,14 @@ record NodeInfo(Map<String, String> fields, String error) {
             problems.add(
                     "Redlock needs INFO to read the server's uptime and role (" + error + "); grant the user +info");
         } else if (mode.equals("cluster")) {
-            problems.add("the server is a member of a Redis Cluster; Redlock needs independent servers");
+            problems.add("the server is a member of a Redis Cluster; Redlock needs independent servers, so use"
+                    + " redis-cluster:// from holdfast-provider-redis-single");
         } else if (mode.equals("sentinel")) {
-            problems.add("the server is a Sentinel, which stores no keys; use the address of a Redis server");
+            problems.add("the server is a Sentinel, which stores no keys; use the address of a Redis server, or"
+                    + SENTINEL_SCHEME);
         } else if (isReplica()) {
             problems.add("the server is a replica of " + field("master_host") + ":" + field("master_port")
-                    + "; Redlock needs independent servers");
+                    + "; Redlock needs independent servers, so list only primaries, or use" + SENTINEL_SCHEME);
         }
         String version = field("redis_version");
         String major = version.split("\\.", 2)[0];

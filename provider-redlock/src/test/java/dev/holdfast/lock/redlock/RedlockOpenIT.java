@@ -55,8 +55,8 @@ class RedlockOpenIT extends SharedNodes {
                                     member.address(),
                                     servers.node(0).address()))))
                     .isInstanceOf(LockConfigurationException.class)
-                    .hasMessageContaining("is a replica of 127.0.0.1:1")
-                    .hasMessageContaining("member of a Redis Cluster");
+                    .hasMessageContainingAll("is a replica of 127.0.0.1:1", "redis-sentinel://")
+                    .hasMessageContainingAll("member of a Redis Cluster", "redis-cluster://");
         }
     }
 
