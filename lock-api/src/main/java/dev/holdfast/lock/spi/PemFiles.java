@@ -17,13 +17,18 @@ import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Base64;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Parses PEM files into key stores. Messages never contain keys. */
 final class PemFiles {
-    private static final Pattern PKCS8 =
-            Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
+    /** An encrypted key has another label, or headers before its Base64 text. */
+    private static final Pattern KEY =
+            Pattern.compile("-----BEGIN (?:RSA |EC )?PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END");
+
+    private static final Pattern KEY_BLOCKS =
+            Pattern.compile("(?s)-----BEGIN ([A-Z ]*PRIVATE KEY|EC PARAMETERS)-----.*?-----END \\1-----");
     private static final int MAX_FILE_BYTES = 10_000_000;
     /** The three bytes of the mark in UTF-8. */
     private static final String BYTE_ORDER_MARK = "\u00EF\u00BB\u00BF";
@@ -75,8 +80,12 @@ final class PemFiles {
 
     /** Returns a store with one entry and an empty password. Fails if the key does not belong to the certificate. */
     static KeyStore identityStore(String alias, Pem certificate, Pem key) throws GeneralSecurityException, IOException {
-        PrivateKey privateKey = key(key);
         Certificate[] chain = certificates(certificate);
+        PrivateKey privateKey = key(key, chain[0])
+                .orElseThrow(
+                        () -> new IOException("the file of tls-key has no unencrypted RSA, EC or Ed25519 key for the"
+                                + " first certificate in " + certificate
+                                + "; openssl pkcs8 -topk8 -nocrypt decrypts a key"));
         if (!belongTogether(privateKey, chain[0])) {
             throw new IOException(
                     "the key in the file of tls-key does not belong to the first certificate in " + certificate);
@@ -93,9 +102,9 @@ final class PemFiles {
                     case "EC" -> "SHA256withECDSA";
                     default -> "Ed25519";
                 });
-        signature.initSign(key);
-        byte[] signed = signature.sign();
         try {
+            signature.initSign(key);
+            byte[] signed = signature.sign();
             signature.initVerify(certificate.getPublicKey());
             return signature.verify(signed);
         } catch (GeneralSecurityException otherTypeOrSize) {
@@ -107,7 +116,7 @@ final class PemFiles {
         // The factory misses a header behind a byte-order mark, which each part of a concatenated file can have.
         String unmarked = pem.content().replace(BYTE_ORDER_MARK + "-----BEGIN", "-----BEGIN");
         // The file may contain the key too, which the factory would reject.
-        String content = PKCS8.matcher(unmarked).replaceAll("");
+        String content = KEY_BLOCKS.matcher(unmarked).replaceAll("");
         try {
             Certificate[] all = CertificateFactory.getInstance("X.509")
                     .generateCertificates(new ByteArrayInputStream(content.getBytes(StandardCharsets.ISO_8859_1)))
@@ -121,21 +130,26 @@ final class PemFiles {
         throw new IOException("there is no certificate in PEM form in " + pem);
     }
 
-    private static PrivateKey key(Pem pem) throws IOException, GeneralSecurityException {
-        Matcher block = PKCS8.matcher(pem.content());
-        if (!block.find()) {
-            throw new IOException(
-                    "there is no unencrypted PKCS #8 key (BEGIN PRIVATE KEY) in the file of tls-key; openssl pkcs8 -topk8 -nocrypt makes one");
+    /** Reads a key in PEM or DER, either as PKCS #8 or in the own form of the certificate's algorithm. */
+    private static Optional<PrivateKey> key(Pem pem, Certificate certificate) throws GeneralSecurityException {
+        Matcher block = KEY.matcher(pem.content());
+        byte[] der;
+        try {
+            der = block.find()
+                    ? Base64.getMimeDecoder().decode(block.group(1))
+                    : pem.content().getBytes(StandardCharsets.ISO_8859_1);
+        } catch (IllegalArgumentException notBase64) {
+            return Optional.empty();
         }
-        for (String type : KEY_TYPES) {
-            try {
-                return KeyFactory.getInstance(type)
-                        .generatePrivate(
-                                new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(block.group(1))));
-            } catch (InvalidKeySpecException | IllegalArgumentException e) {
-                // Try the next key type.
+        for (byte[] pkcs8 : List.of(der, Pkcs8.wrap(der, certificate.getPublicKey()))) {
+            for (String type : KEY_TYPES) {
+                try {
+                    return Optional.of(KeyFactory.getInstance(type).generatePrivate(new PKCS8EncodedKeySpec(pkcs8)));
+                } catch (InvalidKeySpecException | IllegalArgumentException e) {
+                    // Try the next key type.
+                }
             }
         }
-        throw new IOException("the key in the file of tls-key is not one of " + String.join(", ", KEY_TYPES));
+        return Optional.empty();
     }
 }

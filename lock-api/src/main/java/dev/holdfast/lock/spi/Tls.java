@@ -28,7 +28,7 @@ public final class Tls {
     /** A PEM file with the client certificate, for servers that require one. */
     private static final Option<String> TLS_CERT = Option.text("tls-cert", "");
 
-    /** A PEM file with the unencrypted PKCS #8 key of the client certificate. */
+    /** A PEM or DER file with the unencrypted key of the client certificate. */
     private static final Option<String> TLS_KEY = Option.text("tls-key", "");
 
     /**

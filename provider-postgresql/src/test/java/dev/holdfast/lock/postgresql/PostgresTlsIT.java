@@ -13,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Base64;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,10 +42,13 @@ class PostgresTlsIT {
             assertRefused(tls(server, "127.0.0.1", authority));
             assertRefused(tls(server, "localhost", CertificateAuthority.create(directory, "stranger")));
             assertRefused(tls(server, "localhost", authority).user("certified"));
+            String base64 = Files.readString(identity.key()).replaceAll("-----.*-----", "");
+            Path pk8 = Files.write(
+                    directory.resolve("key.pk8"), Base64.getMimeDecoder().decode(base64));
             try (LockClient client = TestServer.open(tls(server, "localhost", authority)
                     .user("certified")
                     .option("tls-cert", identity.certificate().toString())
-                    .option("tls-key", identity.key().toString()))) {
+                    .option("sslkey", pk8.toString()))) {
                 client.acquire(LockRequest.of("x")).release();
                 assertThat(server.query("SELECT DISTINCT client_dn FROM pg_stat_ssl WHERE ssl"))
                         .containsExactly("/CN=certified");

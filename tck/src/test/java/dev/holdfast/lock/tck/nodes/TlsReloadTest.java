@@ -20,6 +20,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -32,6 +34,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class TlsReloadTest {
@@ -196,5 +200,63 @@ class TlsReloadTest {
         X509KeyManager keys = (X509KeyManager) tls.identity().getKeyManagers()[0];
         assertThat(keys.getCertificateChain(keys.chooseClientAlias(new String[] {"EC"}, null, null)))
                 .hasSize(2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"RSA", "EC"})
+    void aKeyCanBeDerOrInItsAlgorithmsOwnForm(String algorithm) throws Exception {
+        CertificateAuthority authority = CertificateAuthority.create(dir, "authority");
+        Identity old = authority.issue("old", "localhost");
+        Identity renewed =
+                algorithm.equals("RSA") ? authority.issueRsa("new", "localhost") : authority.issue("new", "localhost");
+        Tls server = tls(authority.certificate(), old);
+        byte[] pkcs8 =
+                Base64.getMimeDecoder().decode(Files.readString(renewed.key()).replaceAll("-----.*-----", ""));
+        String parameters = algorithm.equals("EC") ? pem("EC PARAMETERS", new byte[] {5, 0}) : "";
+        String traditional = parameters + pem(algorithm + " PRIVATE KEY", unwrap(pkcs8));
+
+        for (Path key : List.of(
+                Files.write(dir.resolve("key.pk8"), pkcs8),
+                Files.write(dir.resolve("key.der"), unwrap(pkcs8)),
+                Files.writeString(dir.resolve("key.pem"), traditional))) {
+            Identity files = new Identity(
+                    Files.copy(old.certificate(), dir.resolve("tls.crt"), REPLACE_EXISTING),
+                    Files.copy(old.key(), dir.resolve("tls.key"), REPLACE_EXISTING));
+            Tls client = tls(authority.certificate(), files);
+            Files.copy(key, files.key(), REPLACE_EXISTING);
+            assertThatThrownBy(() -> tls(authority.certificate(), files))
+                    .hasMessageContaining("the first certificate in");
+            assertThat(clientSeenBy(server, client)).as("half a rotation").isEqualTo("CN=old");
+            Files.copy(renewed.certificate(), files.certificate(), REPLACE_EXISTING);
+            assertThat(clientSeenBy(server, client)).as(key.toString()).isEqualTo("CN=new");
+        }
+
+        Path both = Files.writeString(dir.resolve("both.pem"), traditional + Files.readString(renewed.certificate()));
+        assertThat(clientSeenBy(server, tls(authority.certificate(), new Identity(both, both))))
+                .isEqualTo("CN=new");
+
+        for (String encrypted : List.of(
+                pem("ENCRYPTED PRIVATE KEY", pkcs8),
+                traditional.replaceFirst("KEY-----\n", "$0Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n"))) {
+            Files.writeString(both, encrypted + Files.readString(renewed.certificate()));
+            assertThatThrownBy(() -> tls(authority.certificate(), new Identity(both, both)))
+                    .hasMessageContainingAll("no unencrypted", "-nocrypt");
+        }
+    }
+
+    private static String pem(String label, byte[] der) {
+        return "-----BEGIN " + label + "-----\n" + Base64.getMimeEncoder().encodeToString(der) + "\n-----END " + label
+                + "-----\n";
+    }
+
+    /** Returns the key that follows the version and the algorithm in a PKCS #8 structure. */
+    private static byte[] unwrap(byte[] pkcs8) {
+        int algorithm = contentOf(pkcs8, 0) + 3;
+        int key = contentOf(pkcs8, algorithm) + pkcs8[algorithm + 1];
+        return Arrays.copyOfRange(pkcs8, contentOf(pkcs8, key), pkcs8.length);
+    }
+
+    private static int contentOf(byte[] der, int element) {
+        return element + 2 + (der[element + 1] < 0 ? der[element + 1] & 0x7F : 0);
     }
 }
