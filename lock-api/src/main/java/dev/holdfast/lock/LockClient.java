@@ -84,6 +84,7 @@ public final class LockClient implements AutoCloseable {
      * Closing the client does not close the time source.
      */
     public static LockClient open(LockProvider provider, LockOptions options, TimeSource time, Require... requires) {
+        options.warnOfSwallowedOptions(provider);
         return new LockClient(
                 provider,
                 LockEngine.open(provider, options, time, List.of(requires), advisory(), Lease::new, Lease::handle));

@@ -1,9 +1,12 @@
 package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Labels;
+import dev.holdfast.lock.internal.Log;
+import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.config.Limits;
 import dev.holdfast.lock.internal.config.Spelling;
 import dev.holdfast.lock.internal.config.Uris;
+import dev.holdfast.lock.spi.LockProvider;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,6 +22,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +45,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LockOptions {
     private static final int MAX_SHOWN_LENGTH = 2000;
+    private static final Pattern OPTION_IN_VALUE = Pattern.compile("([?;])([A-Za-z][A-Za-z0-9._-]*)=");
     private static final Pattern NAMESPACE_FORM = Pattern.compile("[A-Za-z0-9._-]{0,64}");
     /** Matches option names that suggest a secret. The option {@code tokens} selects a kind of fencing token. */
     private static final Pattern SECRET_NAME = Pattern.compile(
@@ -271,6 +276,41 @@ public final class LockOptions {
     /** Returns a copy with another scheme. */
     LockOptions withScheme(String scheme) {
         return toBuilder().scheme(scheme).build();
+    }
+
+    /**
+     * Warns of options that are part of another option's value, as in {@code ?serverTimezone=UTC?namespace=shop}.
+     * Applying such an option would separate this client from running ones, and refusing it would stop the client.
+     */
+    void warnOfSwallowedOptions(LockProvider provider) {
+        values.forEach((name, value) -> {
+            boolean inSecret = false;
+            String previous = name;
+            Matcher match = OPTION_IN_VALUE.matcher(value);
+            while (match.find()) {
+                String separator = match.group(1);
+                String swallowed = match.group(2);
+                inSecret = inSecret
+                        || find(provider, previous).filter(Option::isSecret).isPresent()
+                        || looksSecret(name, value.substring(0, match.start()));
+                // An unknown name can be a driver's parameter, but also part of a password or of a list.
+                if (find(provider, swallowed).isPresent() || (separator.equals("?") && !inSecret)) {
+                    Log.OPTIONS.log(
+                            System.Logger.Level.WARNING,
+                            "Option " + Names.quoted(swallowed) + " is not applied, because the " + separator
+                                    + " before it makes it part of the value of " + Names.quoted(name) + ". Write &"
+                                    + swallowed + "= instead. If that selects other locks, as a namespace does, first"
+                                    + " stop all clients with the old URI");
+                }
+                previous = swallowed;
+            }
+        });
+    }
+
+    private static Optional<Option<?>> find(LockProvider provider, String name) {
+        return Stream.concat(COMMON.stream(), provider.options().stream())
+                .filter(option -> Spelling.same(option.name(), name))
+                .findFirst();
     }
 
     /**

@@ -43,6 +43,7 @@ public final class Holdfast {
     /** Runs the command and exits the JVM. */
     public static void main(String[] args) {
         LibraryLog.initialize();
+        LibraryLog.printOptionWarnings(writer(System.err));
         System.exit(commandLine(writer(System.out), writer(System.err)).execute(NativeText.arguments(args)));
     }
 

@@ -1,8 +1,11 @@
 package dev.holdfast.lock.cli.text;
 
+import java.io.PrintWriter;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 
@@ -10,6 +13,8 @@ import java.util.logging.Logger;
 public final class LibraryLog {
     /** A strong reference, because java.util.logging forgets the level of a logger that is garbage-collected. */
     private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
+
+    private static final Logger OPTIONS_LOGGER = Logger.getLogger("dev.holdfast.lock.options");
 
     /** These libraries log even in a healthy run, and cron mails any output. */
     private static final List<Logger> TRANSPORT_LOGGERS =
@@ -32,5 +37,17 @@ public final class LibraryLog {
     public static void setEnabled(boolean enabled) {
         LIBRARY_LOGGER.setLevel(enabled ? null : Level.OFF);
         TRANSPORT_LOGGERS.forEach(logger -> logger.setLevel(enabled ? null : Level.SEVERE));
+    }
+
+    /** Prints each warning about the URI's options once, even if the log is disabled. */
+    public static void printOptionWarnings(PrintWriter err) {
+        Set<String> printed = ConcurrentHashMap.newKeySet();
+        OPTIONS_LOGGER.setLevel(Level.WARNING);
+        OPTIONS_LOGGER.setFilter(entry -> {
+            if (printed.add(entry.getMessage())) {
+                err.println("holdfast: " + entry.getMessage());
+            }
+            return false;
+        });
     }
 }
