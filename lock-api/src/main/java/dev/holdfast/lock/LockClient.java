@@ -65,11 +65,9 @@ public final class LockClient implements AutoCloseable {
     }
 
     /**
-     * Opens a client on the given provider, such as one that shares a connection pool with your application:
-     * {@code RedisLockProvider.on(jedis)}. To find a provider by URI, use {@link LockProviders#open(String, Require...)}.
-     *
-     * <p>The option {@link LockOptions#REQUIRE} adds requirements. Requirements from the system property or environment
-     * variable only cause a warning here; to enforce them, pass {@code LockProviders.required().toArray(Require[]::new)}.
+     * Opens a client on the given provider, with the requirements in the arguments and in {@link LockOptions#REQUIRE}.
+     * Those from the system property or environment variable only cause a warning here. Applications should call
+     * {@link LockProviders#open(LockProvider, LockOptions, Require...)}, which enforces them.
      *
      * @throws LockConfigurationException if options are invalid or a requirement is not met; all problems are listed
      * @throws LockUnavailableException if the servers cannot be reached

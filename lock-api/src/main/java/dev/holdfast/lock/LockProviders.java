@@ -85,17 +85,27 @@ public final class LockProviders {
 
     /** Opens a client like {@link #open(String, Require...)}, with options built in code. */
     public static LockClient open(LockOptions options, Require... requires) {
+        return open(ProviderDiscovery.search().select(options), options, requires);
+    }
+
+    /**
+     * Opens a client like {@link #open(LockOptions, Require...)} on the given provider, such as one that shares a
+     * connection pool with your application.
+     *
+     * <pre>{@code
+     * LockClient locks = LockProviders.open(PostgresLockProvider.on(dataSource), LockOptions.parse("postgresql:"));
+     * }</pre>
+     */
+    public static LockClient open(LockProvider provider, LockOptions options, Require... requires) {
         List<Require> all = new ArrayList<>(required());
         all.addAll(List.of(requires));
-        LockProvider provider = ProviderDiscovery.search().select(options);
         LockOptions named = options.scheme().isEmpty() ? options.withScheme(provider.scheme()) : options;
         return LockClient.open(provider, named, all.toArray(Require[]::new));
     }
 
     /**
      * Returns the requirements in {@value #REQUIRE_PROPERTY} or {@value #REQUIRE_VARIABLE}, or an empty list if neither
-     * is set. The {@code open} methods of this class apply them automatically; pass them yourself when you open a
-     * {@link LockClient} on a provider instance.
+     * is set. The {@code open} methods of this class apply them automatically.
      *
      * @throws LockConfigurationException listing every requirement that cannot be parsed
      */

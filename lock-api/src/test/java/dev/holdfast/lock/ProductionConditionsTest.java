@@ -3,6 +3,7 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.HoldState;
@@ -233,7 +234,22 @@ class ProductionConditionsTest extends VirtualTimeTestBase {
         assertThat(warnings)
                 .singleElement()
                 .asString()
-                .contains("HOLDFAST_REQUIRE", "correctness", "LockProviders.required()");
+                .contains("HOLDFAST_REQUIRE", "correctness", "LockProviders.open(provider, options)");
+    }
+
+    @Test
+    void lockProvidersEnforcesTheEnvironmentsRequirementsOnAGivenProvider() {
+        MemoryLockProvider given = new MemoryLockProvider();
+        LockOptions options = LockOptions.parse("memory:");
+        LockProviders.open(given, options).close();
+        System.setProperty(LockProviders.REQUIRE_PROPERTY, "fifo");
+        try {
+            assertThatThrownBy(() -> LockProviders.open(given, options, Require.correctness()))
+                    .isInstanceOf(LockConfigurationException.class)
+                    .hasMessageContainingAll("fifo", "correctness");
+        } finally {
+            System.clearProperty(LockProviders.REQUIRE_PROPERTY);
+        }
     }
 
     @Test

@@ -86,8 +86,8 @@ record BackendOpener(
                     System.Logger.Level.WARNING,
                     config.options() + " does not meet holdfast.require or HOLDFAST_REQUIRE: "
                             + String.join("; ", unmet)
-                            + ". LockClient.open does not enforce them; to do so, pass it"
-                            + " LockProviders.required().toArray(Require[]::new)");
+                            + ". LockClient.open does not enforce them; to do so, call"
+                            + " LockProviders.open(provider, options)");
         }
     }
 }

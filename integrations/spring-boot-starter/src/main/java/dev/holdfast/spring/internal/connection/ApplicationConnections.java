@@ -101,9 +101,8 @@ public final class ApplicationConnections implements AutoCloseable {
 
     /** Opens a client on a provider that is already bound to its servers. */
     private LockClient openOn(Supplier<LockProvider> provider, LockOptions options, String location, String origin) {
-        Require[] requirements = Stream.concat(LockProviders.required().stream(), properties.requirements().stream())
-                .toArray(Require[]::new);
-        LockClient client = withRemedy(origin, () -> LockClient.open(provider.get(), options, requirements));
+        Require[] requirements = properties.requirements().toArray(Require[]::new);
+        LockClient client = withRemedy(origin, () -> LockProviders.open(provider.get(), options, requirements));
         LOG.log(System.Logger.Level.INFO, "Opened " + client + " on " + location + " with the settings of " + origin);
         return client;
     }
