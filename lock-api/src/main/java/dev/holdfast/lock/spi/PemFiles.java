@@ -103,9 +103,13 @@ final class PemFiles {
                     default -> "Ed25519";
                 });
         try {
+            // On JDK 17, Ed25519 verifies no signature without a message.
+            byte[] message = {0};
             signature.initSign(key);
+            signature.update(message);
             byte[] signed = signature.sign();
             signature.initVerify(certificate.getPublicKey());
+            signature.update(message);
             return signature.verify(signed);
         } catch (GeneralSecurityException otherTypeOrSize) {
             return false;

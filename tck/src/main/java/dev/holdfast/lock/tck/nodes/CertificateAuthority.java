@@ -68,7 +68,7 @@ public final class CertificateAuthority {
         return issue(name, host, "EC", "-10d");
     }
 
-    private Identity issue(String subject, String host, String algorithm, String start) {
+    Identity issue(String subject, String host, String algorithm, String start) {
         return generate(
                 subject, algorithm, "-signer", name, "-ext", "SAN=dns:" + host, "-startdate", start, "-validity", "2");
     }

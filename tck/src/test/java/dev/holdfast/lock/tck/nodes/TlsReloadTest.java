@@ -259,4 +259,11 @@ class TlsReloadTest {
     private static int contentOf(byte[] der, int element) {
         return element + 2 + (der[element + 1] < 0 ? der[element + 1] & 0x7F : 0);
     }
+
+    @Test
+    void anEd25519KeyMatchesItsCertificate() throws Exception {
+        CertificateAuthority authority = CertificateAuthority.create(dir, "authority");
+        Tls tls = tls(authority.certificate(), authority.issue("edwards", "localhost", "Ed25519", "+0d"));
+        assertThat(clientSeenBy(tls, tls)).isEqualTo("CN=edwards");
+    }
 }
