@@ -19,8 +19,15 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 class StartupLogTest {
     @Test
     void namesTheAddressAndUnknownProperties() {
-        Map<String, Object> variables =
-                Map.of("HOLDFAST_OPTIONS_CLOSE_TIMEOUT", "1s", "HOLDFAST_TOKEN", "7", "HOLDFAST_REQUIRED", "fifo");
+        Map<String, Object> variables = Map.of(
+                "HOLDFAST_OPTIONS_CLOSE_TIMEOUT",
+                "1s",
+                "HOLDFAST_TOKEN",
+                "7",
+                "HOLDFAST_PERMIT",
+                "0",
+                "HOLDFAST_REQUIRED",
+                "fifo");
         List<String> log = new CopyOnWriteArrayList<>();
         Logger logger = Logger.getLogger("dev.holdfast.spring");
         logger.setFilter(entry -> !log.add(entry.getLevel() + " " + entry.getMessage()));
@@ -56,6 +63,6 @@ class StartupLogTest {
                 .anyMatch(line -> line.startsWith("WARNING The property holdfast.lease is unknown"))
                 .anyMatch(line -> line.startsWith("INFO") && line.contains("memory://logged"))
                 .noneMatch(line -> line.contains("property holdfast.observations"))
-                .noneMatch(line -> line.matches(".*(s3cret|holdfast\\.(token|options\\.close|require\\[)).*"));
+                .noneMatch(line -> line.matches(".*(s3cret|holdfast\\.(token|permit|options\\.close|require\\[)).*"));
     }
 }

@@ -26,7 +26,7 @@ public final class UnknownProperties {
                     + "|observations\\.include[-.]?names|require(\\[\\d+])?|options[.\\[].+");
 
     /** The environment variables that {@code holdfast run} passes to its program. */
-    private static final Pattern SET_BY_RUN = Pattern.compile("holdfast\\.(name|lease|token)");
+    private static final Pattern SET_BY_RUN = Pattern.compile("holdfast\\.(name|lease|token|permit)");
 
     /** Lists the first elements of the properties' names as fields, for {@link PropertyMatches}. */
     @SuppressWarnings("UnusedVariable")
