@@ -47,6 +47,7 @@ import redis.clients.jedis.RedisClient;
 class RedisReplicaWaitIT {
     private static final String AUTO = "?wait-replicas=auto";
     private static final LockRequest X = LockRequest.of("x").waitUpTo(Duration.ZERO);
+    private static final LockRequest HURRIED = X.waitUpTo(Duration.ofMillis(800));
 
     private static TestServer primary;
     private static TestServer replica;
@@ -244,27 +245,48 @@ class RedisReplicaWaitIT {
     @Test
     void aShortWaitDoesNotGiveUpOnASlowReplica() throws Exception {
         try (Socket slow = new Socket(InetAddress.getLoopbackAddress(), primary.port())) {
-            // The primary takes this connection for a replica, which keeps reporting an old offset until it is closed.
-            OutputStream replication = slow.getOutputStream();
-            replication.write(utf8("PSYNC ? -1\r\n"));
-            var unused = Background.start(() -> {
-                while (true) {
-                    replication.write(utf8("REPLCONF ACK 1\r\n"));
-                    Wait.pass(Duration.ofMillis(100));
+            attachLaggingReplica(slow);
+            // A new client cannot know yet for how long the replica has been behind.
+            Wait.untilFailureContains(
+                    "Only 1 of 2", () -> clients.open(primary.uri() + AUTO).run(HURRIED, lease -> {}));
+        }
+    }
+
+    @Test
+    void aReplicaThatStaysBehindStopsFailingShortWaits() throws Exception {
+        try (Socket behind = new Socket(InetAddress.getLoopbackAddress(), primary.port())) {
+            attachLaggingReplica(behind);
+            LockClient client = clients.open(primary.uri() + AUTO);
+            Wait.until("a call does without the replica", () -> {
+                try {
+                    return client.tryRun(HURRIED, lease -> {});
+                } catch (LockUnavailableException stillAwaited) {
+                    return false;
                 }
             });
-            try (Jedis admin = primary.admin()) {
-                admin.set("written", "");
-            }
-            Wait.until(
-                    "both replicas have reported",
-                    () -> primary.info("replication").values().stream()
-                                    .filter(line -> line.matches(".*online,offset=[1-9].*"))
-                                    .count()
-                            == 2);
-            LockClient client = clients.open(primary.uri() + AUTO);
-            Wait.untilFailureContains("Only 1 of 2", () -> client.acquire(X.waitUpTo(Duration.ofMillis(800))));
+            assertThat(primary.info("replication")).containsEntry("connected_slaves", "2");
         }
+    }
+
+    /** Makes the primary take the connection for a replica, which keeps reporting an old offset until it is closed. */
+    private static void attachLaggingReplica(Socket connection) throws Exception {
+        OutputStream replication = connection.getOutputStream();
+        replication.write(utf8("PSYNC ? -1\r\n"));
+        var unused = Background.start(() -> {
+            while (true) {
+                replication.write(utf8("REPLCONF ACK 1\r\n"));
+                Wait.pass(Duration.ofMillis(100));
+            }
+        });
+        try (Jedis admin = primary.admin()) {
+            admin.set("written", "");
+        }
+        Wait.until(
+                "both replicas have reported",
+                () -> primary.info("replication").values().stream()
+                                .filter(line -> line.matches(".*online,offset=[1-9].*"))
+                                .count()
+                        == 2);
     }
 
     @Test

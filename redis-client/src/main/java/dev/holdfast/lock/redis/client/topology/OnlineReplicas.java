@@ -17,7 +17,11 @@ import org.jspecify.annotations.Nullable;
  * Remembers how many replicas of one primary a grant waits for.
  *
  * <p>INFO raises the number at once, but lowers it only late: a replica that has just left may have been promoted, and
- * the primary keeps accepting writes that the failover will discard. This class is thread-safe.
+ * the primary keeps accepting writes that the failover will discard.
+ *
+ * <p>A replica is responsive if it has reported recently, and has reached the offset that the primary had a second or
+ * more ago. A report alone proves too little, because a replica also reports while it catches up. Until such an offset
+ * is known, every replica that reports is awaited. This class is thread-safe.
  */
 final class OnlineReplicas {
     private static final System.Logger LOG = System.getLogger(OnlineReplicas.class.getPackageName());
@@ -25,13 +29,13 @@ final class OnlineReplicas {
     /** How long a missing replica is awaited, unless a request gives up on it. Outlasts a planned failover. */
     private static final long MEMORY = Duration.ofSeconds(3).toNanos();
     /** A replica reports its offset every second, and its lag is the whole seconds since the latest report. */
-    private static final Pattern RESPONSIVE = Pattern.compile(",lag=[01]\\b");
+    private static final Pattern REPORTED = Pattern.compile(",lag=[01]\\b");
 
     private static final Pattern ONLINE = Pattern.compile("ip=([^,]*),port=(\\d+),state=online,offset=(\\d+)");
 
     /**
      * @param offsets the replication offset that each online replica has acknowledged, by its address
-     * @param responsive how many of them have reported recently
+     * @param responsive how many of them have reported recently, and are not behind
      */
     private record Reading(Map<String, String> offsets, int responsive) {
         /** A silent replica can still be promoted, so one acknowledgement is needed while any replica is online. */
@@ -50,6 +54,12 @@ final class OnlineReplicas {
     private volatile int awaited = 1;
     /** Since when all readings have had fewer replicas than are awaited. */
     private @Nullable Long missingSince;
+    /** The offset that a responsive replica has reached. */
+    private long dueOffset;
+    /** The primary's offset at {@link #sampledAt}, which becomes due a second later. */
+    private long sampledOffset;
+
+    private long sampledAt;
 
     OnlineReplicas(String primary, TimeSource time) {
         this.primary = primary;
@@ -117,6 +127,7 @@ final class OnlineReplicas {
             if (previous != null && sentAt - readAt < 0) {
                 return;
             }
+            sampleOffset(Long.parseLong(info.getOrDefault("master_repl_offset", "0")), sentAt);
             Reading reading = parse(info, previous == null ? Map.of() : previous.offsets);
             int found = reading.expected();
             if (missingSince == null) {
@@ -128,6 +139,17 @@ final class OnlineReplicas {
             readAt = sentAt;
             latest = reading;
         });
+    }
+
+    /** The caller holds the mutex. */
+    private void sampleOffset(long offset, long sentAt) {
+        // A primary that has restarted counts from a lower offset.
+        boolean first = latest == null || offset < sampledOffset;
+        if (first || sentAt - sampledAt > VALIDITY) {
+            dueOffset = first ? 0 : sampledOffset;
+            sampledOffset = offset;
+            sampledAt = sentAt;
+        }
     }
 
     /** The caller holds the mutex. */
@@ -143,7 +165,7 @@ final class OnlineReplicas {
      * A replica is listed as online while it still loads its snapshot, but has then acknowledged no offset. Offset 0 is
      * also genuine, if the replica was online before the primary's first write.
      */
-    private static Reading parse(Map<String, String> info, Map<String, String> previous) {
+    private Reading parse(Map<String, String> info, Map<String, String> previous) {
         boolean unwritten = "0".equals(info.get("master_repl_offset"));
         Map<String, String> offsets = new TreeMap<>();
         int responsive = 0;
@@ -155,7 +177,7 @@ final class OnlineReplicas {
                 String offset = replica.group(3);
                 if (!offset.equals("0") || unwritten || offset.equals(previous.get(address))) {
                     offsets.put(address, offset);
-                    responsive += RESPONSIVE.matcher(line).find() ? 1 : 0;
+                    responsive += REPORTED.matcher(line).find() && Long.parseLong(offset) >= dueOffset ? 1 : 0;
                 }
             }
         }
