@@ -65,6 +65,14 @@ public abstract class SampleApplication {
         throw new UnsupportedOperationException();
     }
 
+    protected void transfer(int from, int to) {
+        throw new UnsupportedOperationException();
+    }
+
+    protected void publish(long token) {
+        throw new UnsupportedOperationException();
+    }
+
     protected void report() {
         reports++;
     }
@@ -80,22 +88,29 @@ public abstract class SampleApplication {
     /** Returns whether a sample had an effect on the application. */
     final boolean isTouched() {
         return reports > 0
-                || repository.token > 0
+                || repository.updated
                 || Inventory.unfenced(dataSource).stock("42") == n;
     }
 
+    /** Checks no token. The starter's {@code FencedSamplesIT} runs the fenced samples on a real table. */
     public static final class Repository {
-        private long token;
+        private boolean updated;
+
+        public void updateStock(int sku, int stock) {
+            updated = true;
+        }
 
         public void updateStock(int sku, int stock, long token) {
-            this.token = token;
+            updated = true;
         }
     }
 
     public interface Stocks {
+        Mono<Long> claim(int sku, long token);
+
         Mono<Integer> find(int sku);
 
-        Mono<Void> update(int sku, int stock, long token);
+        Mono<Void> update(int sku, int stock);
     }
 
     private static DataSource database() {

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * LockClient locks = LockProviders.open("redis://localhost:6379");
  *
  * // Waits for up to 10 s, runs the body, and releases the lock.
- * locks.run(LockRequest.of("sku:42"), lease -> repository.updateStock(sku, n, lease.token()));
+ * locks.run(LockRequest.of("sku:42"), lease -> repository.updateStock(sku, n));
  *
  * // Does not wait, and skips the body if the lock is busy.
  * boolean ran = locks.tryRun(LockRequest.of("report"), lease -> report());

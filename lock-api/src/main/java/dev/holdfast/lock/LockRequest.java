@@ -17,7 +17,7 @@ import java.util.Optional;
  *         .lease(Duration.ofSeconds(15))     // renewed; a dead holder blocks others for about this long
  *         .reentrant();                      // this thread may acquire the lock again
  *
- * locks.run(request, lease -> repository.updateStock(sku, n, lease.token()));
+ * locks.run(request, lease -> repository.updateStock(sku, n));
  * }</pre>
  *
  * <p>Only the name is required. A request is not {@linkplain #reentrant() reentrant} by default, so a nested request
