@@ -70,6 +70,7 @@ class ShedLockBackendsIT {
                 LockClient client = LockProviders.open(servers.uri())) {
             HoldfastLockProvider provider = new HoldfastLockProvider(client);
             assertThat(warnings.messages()).singleElement().asString().contains("lockAtMostFor", reason);
+            assertThat(warnings.messages().get(0).contains("lease-table=true")).isEqualTo(scheme.equals("mysql"));
 
             // A new Redlock node does not vote at once.
             client.run(LockRequest.of("ready").waitUpTo(Duration.ofMinutes(1)), lease -> {});

@@ -73,6 +73,10 @@ public abstract class SampleApplication {
         throw new UnsupportedOperationException();
     }
 
+    protected net.javacrumbs.shedlock.core.LockProvider oldProvider(DataSource source) {
+        throw new UnsupportedOperationException();
+    }
+
     protected void report() {
         reports++;
     }

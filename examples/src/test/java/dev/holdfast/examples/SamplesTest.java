@@ -49,6 +49,7 @@ class SamplesTest {
             import jakarta.persistence.Column;
             import jakarta.persistence.Entity;
             import jakarta.persistence.Id;
+            import org.springframework.beans.factory.annotation.Qualifier;
             import org.springframework.beans.factory.annotation.Autowired;
             import org.springframework.context.annotation.Bean;
             import org.springframework.data.jpa.repository.*;

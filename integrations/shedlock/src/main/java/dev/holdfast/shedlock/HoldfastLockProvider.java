@@ -122,11 +122,14 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private void warnAboutBackend(String reason) {
         if (!warnedAboutBackend.getAndSet(true)) {
+            String remedy = client.declared().hold() == HoldModel.CONNECTION
+                    ? "On MySQL, move to lease-table=true with MigratingLockProvider. Otherwise use"
+                    : "Use";
             LOG.log(
                     System.Logger.Level.WARNING,
                     "The backend of " + client + " cannot keep every lock for lockAtMostFor, because " + reason
-                            + ". After an outage, another instance may start a task that is still running. Use a"
-                            + " backend with long leases, such as PostgreSQL, etcd or Redis, or accept the risk by"
+                            + ". After an outage, another instance may start a task that is still running. " + remedy
+                            + " a backend with long leases, such as PostgreSQL, etcd or Redis, or accept the risk by"
                             + " passing a lease to HoldfastLockProvider");
         }
     }
