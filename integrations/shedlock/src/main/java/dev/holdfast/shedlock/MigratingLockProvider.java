@@ -145,7 +145,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             if (oldLock == null || newLock == null) {
                 throw invalid();
             }
-            // An extension invalidates its lock object, so unlock() needs the first result even if the second call throws.
+            // An extension invalidates its lock object, so unlock() needs the first result even if the second call
+            // throws.
             oldLock = oldLock.extend(lockAtMostFor, lockAtLeastFor).orElse(null);
             newLock = newLock.extend(lockAtMostFor, lockAtLeastFor).orElse(null);
             if (oldLock == null || newLock == null) {

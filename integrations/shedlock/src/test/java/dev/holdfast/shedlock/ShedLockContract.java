@@ -30,7 +30,7 @@ abstract class ShedLockContract extends AbstractExtensibleLockProviderIntegratio
 
     @BeforeEach
     void open() {
-        address = uri() + "?namespace=" + UUID.randomUUID();
+        address = uri() + (uri().contains("?") ? "&" : "?") + "namespace=" + UUID.randomUUID();
         client = LockProviders.open(address);
         provider = new HoldfastLockProvider(client);
     }
