@@ -28,6 +28,7 @@ final class TestServer implements AutoCloseable {
     private static @Nullable TestServer second;
 
     private final Node node;
+    private final String adminOptions;
 
     private TestServer(String image, Map<String, String> files, List<String> settings) {
         Servers servers = Servers.mysql(PASSWORD, SCHEMA, container -> {
@@ -38,10 +39,17 @@ final class TestServer implements AutoCloseable {
             files.forEach((path, text) -> container.withCopyToContainer(Transferable.of(text, 0644), path));
         });
         node = servers.nodes().get(0);
+        adminOptions = "";
     }
 
     TestServer(Node node) {
+        this(node, "");
+    }
+
+    /** Wraps a running node, with further JDBC parameters for the administrator's connections. */
+    TestServer(Node node, String adminOptions) {
         this.node = node;
+        this.adminOptions = adminOptions;
     }
 
     /** Starts a MySQL server whose wall clock can jump. */
@@ -171,7 +179,8 @@ final class TestServer implements AutoCloseable {
     }
 
     Connection admin() throws SQLException {
-        return dataSource(address(), "&connectTimeout=5000&socketTimeout=20000").getConnection();
+        return dataSource(address(), "&connectTimeout=5000&socketTimeout=20000" + adminOptions)
+                .getConnection();
     }
 
     void run(String... statements) throws SQLException {

@@ -1,0 +1,105 @@
+package dev.holdfast.lock.mysql;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.Fault;
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.GaleraCluster;
+import dev.holdfast.lock.testing.Machine;
+import dev.holdfast.lock.testing.Wait;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Partitions one Galera node from the other two, while its clients can still reach it. */
+@Tag("full")
+@Timeout(300)
+class GaleraPartitionIT {
+    /** Outlasts the eviction, so that the holder also tries to renew on a node that knows of the partition. */
+    private static final Duration LEASE = Duration.ofSeconds(15);
+
+    private static final Duration WAIT = Duration.ofMinutes(1);
+
+    @Test
+    void onlyTheMajorityGrantsAndRenews() throws Exception {
+        Machine.assumeInjectable(Fault.NODE_PARTITION);
+        try (GaleraCluster cluster = GaleraCluster.start(TestServer.PASSWORD, TestServer.SCHEMA);
+                LockClient minority = open(cluster.nodes().get(0));
+                LockClient majority = open(cluster.nodes().get(1));
+                LockClient rival = open(cluster.nodes().get(2))) {
+            Node isolated = cluster.nodes().get(0);
+            Lease kept = majority.acquire(request("kept"));
+            Lease stale = minority.acquire(request("contested"));
+            CompletableFuture<Lease> successor = Background.start(() -> {
+                Lease lease = rival.acquire(request("contested").waitUpTo(WAIT));
+                assertThat(stale.isHeld()).as("two holders").isFalse();
+                return lease;
+            });
+
+            isolated.isolate();
+            long isolatedAt = Wait.TIME.nanoTime();
+            assertUnavailable(minority, "before-eviction");
+            Wait.until(
+                    "the node knows that it has no quorum",
+                    () -> cluster.status(isolated, "wsrep_cluster_status").equals("non-Primary"));
+            assertUnavailable(minority, "after-eviction");
+            assertThatThrownBy(() -> {
+                        try (LockClient late = open(isolated)) {
+                            late.tryAcquire(request("new-client")).ifPresent(Lease::close);
+                        }
+                    })
+                    .isInstanceOf(LockUnavailableException.class);
+            Wait.until("the lease on the minority has ended", () -> {
+                Duration elapsed = Wait.since(isolatedAt);
+                Duration remaining = stale.remaining();
+                if (!remaining.isZero()) {
+                    assertThat(elapsed.plus(remaining))
+                            .as("the end of the lease")
+                            .isLessThan(LEASE);
+                }
+                return remaining.isZero();
+            });
+
+            Lease next = successor.get();
+            assertThat(next.token()).isGreaterThan(stale.token());
+            // The isolated node's copy of this lease has expired by now.
+            assertUnavailable(minority, "contested");
+
+            isolated.rejoin();
+            cluster.awaitAllNodes();
+            minority.acquire(request("before-eviction").waitUpTo(WAIT)).close();
+            stale.close();
+            for (Lease lease : new Lease[] {kept, next}) {
+                assertThat(minority.tryAcquire(request(lease.name()))).isEmpty();
+                assertThat(lease.isHeld()).isTrue();
+                lease.close();
+                try (Lease last = minority.acquire(request(lease.name()).waitUpTo(WAIT))) {
+                    assertThat(last.token()).isGreaterThan(lease.token());
+                }
+            }
+        }
+    }
+
+    private static void assertUnavailable(LockClient client, String name) {
+        assertThatThrownBy(() -> client.tryAcquire(request(name)), "a request for %s", name)
+                .isInstanceOf(LockUnavailableException.class);
+    }
+
+    private static LockRequest request(String name) {
+        return LockRequest.of(name).lease(LEASE);
+    }
+
+    /** Uses counters, because tokens from the clock would rise even if a node had missed a grant. */
+    private static LockClient open(Node node) {
+        return Clients.open(
+                TestServer.options(node.address()).option("lease-table", "true").option("tokens", "counter"));
+    }
+}
