@@ -108,13 +108,18 @@ public final class GaleraCluster implements AutoCloseable {
 
     private Node node(int id) {
         String name = "galera-" + id;
-        return Node.of("mariadb", "mariadb:10.11", 3306, this::isSynchronized, container -> container
-                        .withNetwork(network)
-                        .withNetworkAliases(name)
-                        .withEnv("MYSQL_ROOT_PASSWORD", rootPassword)
-                        .withEnv("MYSQL_DATABASE", database)
-                        .withCopyToContainer(Transferable.of(SETTINGS, 0644), "/etc/mysql/conf.d/galera.cnf")
-                        .withCommand("sh", "-c", START, "start", Integer.toString(id)))
+        return Node.of(
+                        "mariadb",
+                        "mariadb:10.11",
+                        3306,
+                        this::isSynchronized,
+                        container -> container
+                                .withNetwork(network)
+                                .withNetworkAliases(name)
+                                .withEnv("MYSQL_ROOT_PASSWORD", rootPassword)
+                                .withEnv("MYSQL_DATABASE", database)
+                                .withCopyToContainer(Transferable.of(SETTINGS, 0644), "/etc/mysql/conf.d/galera.cnf")
+                                .withCommand("sh", "-c", START, "start", Integer.toString(id)))
                 .named(name);
     }
 

@@ -17,7 +17,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import redis.clients.jedis.Jedis;
 
-/** Holdfast's client, with fixed leases on one Redis or PostgreSQL server, and otherwise with renewed ones. */
+/** Holdfast's client, with fixed leases on one Redis or SQL server, and otherwise with renewed ones. */
 final class HoldfastAdapter implements LockAdapter {
     private final LockClient client;
     private final String scheme;
@@ -40,6 +40,7 @@ final class HoldfastAdapter implements LockAdapter {
     private static String uri(String hosts, String scheme) {
         return switch (scheme) {
             case "postgresql" -> "postgresql://postgres:" + Server.PASSWORD + "@" + hosts + "/postgres";
+            case "mysql" -> "mysql://root:" + Server.PASSWORD + "@" + hosts + "/app?lease-table=true";
             case "zookeeper" -> "zookeeper://" + hosts + "?session-timeout=" + Subject.SESSION.toSeconds() + "s";
             // A node does not vote for max-lease after each start, so the default would stall the checks.
             case "redlock" -> "redlock://" + hosts + "?max-lease=" + Subject.WATCHDOG.toSeconds() + "s";

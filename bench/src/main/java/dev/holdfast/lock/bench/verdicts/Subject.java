@@ -92,6 +92,13 @@ record Subject(
                     Server.POSTGRESQL,
                     SpringIntegrationAdapter.class),
             holdfast("holdfast-postgresql", Server.POSTGRESQL),
+            of(
+                    "holdfast-mysql-table",
+                    "Holdfast `lease-table=true`",
+                    "holdfast-lock-api",
+                    Server.MYSQL,
+                    HoldfastAdapter.class,
+                    "mysql"),
             of("curator", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
             holdfast("holdfast-zookeeper", Server.ZOOKEEPER),
             of("hazelcast", "Hazelcast `IMap`", "hazelcast", null, HazelcastAdapter.class));

@@ -2,6 +2,8 @@ package dev.holdfast.lock.bench.verdicts;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.Fault;
+import dev.holdfast.lock.testing.Machine;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -55,6 +57,22 @@ class VerdictsIT {
         String report = Files.readString(Verdicts.report(subject, target));
         assertThat(report).contains(event);
         assertThat(VerdictTable.Row.of(subject, report).cells()).containsEntry("failover", result);
+    }
+
+    @Test
+    @Timeout(900)
+    void theLeaseTableFailsOnlyForTheServersClock() throws Exception {
+        Machine.assumeInjectable(Fault.CLOCK_JUMP);
+        Subject subject = Subject.named("holdfast-mysql-table");
+        Path target = Path.of("target");
+        assertThat(Verdicts.run(subject, target)).isTrue();
+
+        VerdictTable.Row row = VerdictTable.Row.of(subject, Files.readString(Verdicts.report(subject, target)));
+        assertThat(row.cells())
+                .containsEntry("connection reset", "passed")
+                .containsEntry("server crash", "passed")
+                .containsEntry("server clock", "failed");
+        assertThat(row.cells().values()).containsOnlyOnce("failed");
     }
 
     @Test

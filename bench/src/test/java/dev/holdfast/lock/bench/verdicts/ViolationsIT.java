@@ -236,7 +236,8 @@ class ViolationsIT {
                 "spring-redis",
                 "holdfast-redis",
                 "shedlock-jdbc",
-                "holdfast-postgresql"
+                "holdfast-postgresql",
+                "holdfast-mysql-table"
             })
     void serverClockJumpEndsALeaseEarly(String lock) throws Exception {
         assumeTrue(WallClock.canBeCompiled(), "shifting a clock needs Linux and a C compiler");
