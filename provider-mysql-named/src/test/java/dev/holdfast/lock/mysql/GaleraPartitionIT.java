@@ -6,15 +6,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.GaleraCluster;
 import dev.holdfast.lock.testing.Machine;
 import dev.holdfast.lock.testing.Wait;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -51,12 +55,6 @@ class GaleraPartitionIT {
                     "the node knows that it has no quorum",
                     () -> cluster.status(isolated, "wsrep_cluster_status").equals("non-Primary"));
             assertUnavailable(minority, "after-eviction");
-            assertThatThrownBy(() -> {
-                        try (LockClient late = open(isolated)) {
-                            late.tryAcquire(request("new-client")).ifPresent(Lease::close);
-                        }
-                    })
-                    .isInstanceOf(LockUnavailableException.class);
             Wait.until("the lease on the minority has ended", () -> {
                 Duration elapsed = Wait.since(isolatedAt);
                 Duration remaining = stale.remaining();
@@ -72,6 +70,7 @@ class GaleraPartitionIT {
             assertThat(next.token()).isGreaterThan(stale.token());
             // The isolated node's copy of this lease has expired by now.
             assertUnavailable(minority, "contested");
+            assertNewClientFollowsItsProxy(isolated, cluster.nodes().get(1));
 
             isolated.rejoin();
             cluster.awaitAllNodes();
@@ -88,6 +87,18 @@ class GaleraPartitionIT {
         }
     }
 
+    /** The isolated node rejects a new client with a lock wait timeout, and the proxy leaves that connection open. */
+    private static void assertNewClientFollowsItsProxy(Node isolated, Node healthy) throws InterruptedException {
+        AtomicReference<Node> target = new AtomicReference<>(isolated);
+        try (Link proxy = Link.to(() -> target.get().address());
+                LockClient client = Clients.open(options(proxy.address()).option("connect", "lazy"))) {
+            assertUnavailable(client, "new-client");
+            target.set(healthy);
+            assertThat(client.tryRun(request("new-client").waitUpTo(LEASE), lease -> {}))
+                    .isTrue();
+        }
+    }
+
     private static void assertUnavailable(LockClient client, String name) {
         assertThatThrownBy(() -> client.tryAcquire(request(name)), "a request for %s", name)
                 .isInstanceOf(LockUnavailableException.class);
@@ -97,9 +108,12 @@ class GaleraPartitionIT {
         return LockRequest.of(name).lease(LEASE);
     }
 
-    /** Uses counters, because tokens from the clock would rise even if a node had missed a grant. */
     private static LockClient open(Node node) {
-        return Clients.open(
-                TestServer.options(node.address()).option("lease-table", "true").option("tokens", "counter"));
+        return Clients.open(options(node.address()));
+    }
+
+    /** Uses counters, because tokens from the clock would rise even if a node had missed a grant. */
+    private static LockOptions.Builder options(InetSocketAddress at) {
+        return TestServer.options(at).option("lease-table", "true").option("tokens", "counter");
     }
 }
