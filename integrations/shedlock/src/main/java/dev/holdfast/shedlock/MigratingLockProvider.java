@@ -145,8 +145,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             if (oldLock == null || newLock == null) {
                 throw invalid();
             }
-            // An extension invalidates its lock object, so unlock() needs the first result even if the second call
-            // throws.
+            // An extension invalidates its lock object, so store the first result before the second call can throw.
             oldLock = oldLock.extend(lockAtMostFor, lockAtLeastFor).orElse(null);
             newLock = newLock.extend(lockAtMostFor, lockAtLeastFor).orElse(null);
             if (oldLock == null || newLock == null) {

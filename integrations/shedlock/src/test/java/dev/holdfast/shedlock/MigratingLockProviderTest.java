@@ -26,7 +26,7 @@ class MigratingLockProviderTest {
     private static final Duration AT_MOST = Duration.ofHours(1);
     private static final Duration AT_LEAST = Duration.ofMinutes(1);
     private static final Duration LONGER = Duration.ofHours(2);
-    private static final LockConfiguration JOB = new LockConfiguration(Instant.now(), "job", AT_MOST, AT_LEAST);
+    private static final LockConfiguration JOB = new LockConfiguration(Instant.EPOCH, "job", AT_MOST, AT_LEAST);
 
     private final List<String> calls = new ArrayList<>();
     private final Map<String, RuntimeException> failures = new HashMap<>();
@@ -148,7 +148,7 @@ class MigratingLockProviderTest {
     }
 
     private RuntimeException failAt(String call) {
-        return failures.computeIfAbsent(call, RuntimeException::new);
+        return failures.computeIfAbsent(call, message -> new RuntimeException(message));
     }
 
     private void assertRemaining(Duration ofOld, Duration ofNew) {
