@@ -15,6 +15,7 @@ import dev.holdfast.lock.testing.redis.RedisCluster;
 import dev.holdfast.lock.testing.redis.RedisDeployment;
 import dev.holdfast.lock.testing.redis.RedisProcess;
 import dev.holdfast.lock.testing.redis.RedisSentinels;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -90,6 +91,25 @@ class RedisMaintenanceIT {
         });
         assertNoLockIsFree();
         assertThat(failures).isEmpty();
+    }
+
+    /** After the promotion, the replica that was behind acknowledges in place of the promoted one. */
+    @Test
+    @Tag("full")
+    void aFailoverBesideAReplicaThatCatchesUpLosesNoLock() throws Exception {
+        start(RedisSentinels.start());
+        RedisProcess healthy = deployment.partnerOf(primary);
+        LaggingReplica.attach(keep(new Socket(primary.address().getHostString(), primary.port())), healthy::isPrimary);
+        Wait.until(
+                "the lagging replica has reported",
+                () -> primary.call("INFO", "replication").contains("online,offset=1,"));
+        startJobsDuring(Duration.ofMillis(800), () -> {
+            // The clients' readings of the replicas must age.
+            Wait.pass(Duration.ofSeconds(3));
+            awaitMoreJobs();
+            return failOver();
+        });
+        assertNoLockIsFree();
     }
 
     @Test

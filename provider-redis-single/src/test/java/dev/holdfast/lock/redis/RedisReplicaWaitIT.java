@@ -1,7 +1,6 @@
 package dev.holdfast.lock.redis;
 
 import static dev.holdfast.lock.redis.Clients.soon;
-import static dev.holdfast.lock.redis.client.RedisScript.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -21,7 +20,6 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
-import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -268,16 +266,8 @@ class RedisReplicaWaitIT {
         }
     }
 
-    /** Makes the primary take the connection for a replica, which keeps reporting an old offset until it is closed. */
     private static void attachLaggingReplica(Socket connection) throws Exception {
-        OutputStream replication = connection.getOutputStream();
-        replication.write(utf8("PSYNC ? -1\r\n"));
-        var unused = Background.start(() -> {
-            while (true) {
-                replication.write(utf8("REPLCONF ACK 1\r\n"));
-                Wait.pass(Duration.ofMillis(100));
-            }
-        });
+        LaggingReplica.attach(connection, () -> false);
         try (Jedis admin = primary.admin()) {
             admin.set("written", "");
         }

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <p><b>A grant waits for all responsive replicas</b>, because any of them may be promoted. In a planned failover, the
  * others even keep acknowledging after the promotion. The grant does without a replica that it has awaited for longer
  * than a failover takes. A shorter wait proves nothing, so the replica must then be gone, and the voters (the Sentinels,
- * or a Cluster's primaries) must still name the primary. In both cases, no Sentinel may report a failover.
+ * or a Cluster's primaries) must still name the primary. In both cases, no Sentinel may report a failover. That also
+ * applies beside a replica that catches up, because it can acknowledge in place of one that has just been promoted.
  *
  * <p><b>A renewal waits for one replica.</b> If all are silent, either they have failed or the primary is cut off and
  * will be replaced. The renewal counts only if a majority of the voters names the primary afterwards. A failover can
@@ -26,7 +27,7 @@ final class AutoWait {
     private static final long CONFIRMATION = Duration.ofSeconds(5).toNanos();
     /** The Sentinels announce a promotion after a second, and one tick of their timer. */
     private static final long ANNOUNCEMENT = Duration.ofMillis(1250).toNanos();
-    /** How long a silent Sentinel may delay a grant that has already waited for a replica. */
+    /** How long a silent Sentinel may delay a grant that lacks a replica. */
     private static final long SENTINEL_WAIT = Duration.ofMillis(250).toNanos();
 
     private final OnlineReplicas replicas;
@@ -71,7 +72,22 @@ final class AutoWait {
             // A promoted replica has the lock of a renewal, but not that of a grant.
             return renewal;
         }
-        // A promotion that explains the missing replica has begun before this query, so the query reveals it.
+        requireNoFailover(node, script, deadline);
+        replicas.lowerTo(acknowledged);
+        return true;
+    }
+
+    /** Checks a script that has enough acknowledgements. WAIT does not tell which replicas gave them. */
+    void checkAcknowledged(NodeConnector node, RedisScript script, long sentAt, long deadline)
+            throws BackendException, InterruptedException {
+        if (!script.hasPriority() && replicas.mayHaveCaughtUp(sentAt)) {
+            requireNoFailover(node, script, deadline);
+        }
+    }
+
+    /** A promotion that explains a missing acknowledgement has begun before this query, so the query reveals it. */
+    private void requireNoFailover(NodeConnector node, RedisScript script, long deadline)
+            throws BackendException, InterruptedException {
         long limit = Deadlines.earlier(deadline, time.nanoTime() + SENTINEL_WAIT);
         if (router != null && router.isBeingReplaced(node, limit)) {
             throw new BackendException(
@@ -80,8 +96,6 @@ final class AutoWait {
                             + "; locking resumes on the new primary",
                     null);
         }
-        replicas.lowerTo(acknowledged);
-        return true;
     }
 
     private boolean exemptRenewals(NodeConnector node, long deadline) throws InterruptedException {

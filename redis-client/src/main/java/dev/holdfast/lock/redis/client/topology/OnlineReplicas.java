@@ -36,8 +36,9 @@ final class OnlineReplicas {
     /**
      * @param offsets the replication offset that each online replica has acknowledged, by its address
      * @param responsive how many of them have reported recently, and are not behind
+     * @param catchingUp whether one of them has reported recently, but is behind
      */
-    private record Reading(Map<String, String> offsets, int responsive) {
+    private record Reading(Map<String, String> offsets, int responsive, boolean catchingUp) {
         /** A silent replica can still be promoted, so one acknowledgement is needed while any replica is online. */
         int expected() {
             return offsets.isEmpty() ? 0 : Math.max(1, responsive);
@@ -60,6 +61,8 @@ final class OnlineReplicas {
     private long sampledOffset;
 
     private long sampledAt;
+    /** The latest time at which a replica may have been catching up. */
+    private volatile @Nullable Long catchingUpAt;
 
     OnlineReplicas(String primary, TimeSource time) {
         this.primary = primary;
@@ -81,6 +84,12 @@ final class OnlineReplicas {
     /** Returns whether a replica may have come since the latest reading. */
     boolean isOutdated() {
         return time.nanoTime() - readAt > VALIDITY;
+    }
+
+    /** Returns whether a replica that a request did not await may have caught up and acknowledged it. */
+    boolean mayHaveCaughtUp(long sentAt) {
+        Long at = catchingUpAt;
+        return at != null && sentAt - at < MEMORY;
     }
 
     /** Asks the primary, and returns whether it now has no more replicas to wait for than these. */
@@ -129,6 +138,9 @@ final class OnlineReplicas {
             }
             sampleOffset(Long.parseLong(info.getOrDefault("master_repl_offset", "0")), sentAt);
             Reading reading = parse(info, previous == null ? Map.of() : previous.offsets);
+            if (reading.catchingUp || (previous != null && previous.catchingUp)) {
+                catchingUpAt = sentAt;
+            }
             int found = reading.expected();
             if (missingSince == null) {
                 missingSince = sentAt;
@@ -168,6 +180,7 @@ final class OnlineReplicas {
     private Reading parse(Map<String, String> info, Map<String, String> previous) {
         boolean unwritten = "0".equals(info.get("master_repl_offset"));
         Map<String, String> offsets = new TreeMap<>();
+        int reporting = 0;
         int responsive = 0;
         for (int i = 0; info.containsKey("slave" + i); i++) {
             String line = info.get("slave" + i);
@@ -177,11 +190,14 @@ final class OnlineReplicas {
                 String offset = replica.group(3);
                 if (!offset.equals("0") || unwritten || offset.equals(previous.get(address))) {
                     offsets.put(address, offset);
-                    responsive += REPORTED.matcher(line).find() && Long.parseLong(offset) >= dueOffset ? 1 : 0;
+                    if (REPORTED.matcher(line).find()) {
+                        reporting++;
+                        responsive += Long.parseLong(offset) >= dueOffset ? 1 : 0;
+                    }
                 }
             }
         }
-        return new Reading(offsets, responsive);
+        return new Reading(offsets, responsive, reporting > responsive);
     }
 
     private void logChange(boolean none) {

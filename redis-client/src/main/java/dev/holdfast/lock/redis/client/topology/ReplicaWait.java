@@ -162,6 +162,9 @@ public final class ReplicaWait {
             primary.auto.replicas().received(responses.get(commands.size()), sentAt);
         }
         int acknowledged = Queries.integer(responses.get(all.size() - 1));
+        if (acknowledged >= awaited && replicas == AUTO) {
+            primary.auto.checkAcknowledged(node, script, sentAt, deadline);
+        }
         if (acknowledged >= awaited
                 || (replicas == AUTO
                         && primary.auto.accepts(node, script, acknowledged, time.nanoTime() - sentAt, deadline))) {
