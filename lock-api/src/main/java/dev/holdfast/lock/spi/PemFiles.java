@@ -85,7 +85,7 @@ final class PemFiles {
                 .orElseThrow(
                         () -> new IOException("the file of tls-key has no unencrypted RSA, EC or Ed25519 key for the"
                                 + " first certificate in " + certificate
-                                + "; openssl pkcs8 -topk8 -nocrypt decrypts a key"));
+                                + "; use that certificate's key, or decrypt it with openssl pkcs8 -topk8 -nocrypt"));
         if (!belongTogether(privateKey, chain[0])) {
             throw new IOException(
                     "the key in the file of tls-key does not belong to the first certificate in " + certificate);
