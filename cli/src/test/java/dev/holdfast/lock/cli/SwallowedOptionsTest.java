@@ -1,6 +1,7 @@
 package dev.holdfast.lock.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** An option that a wrong separator has made part of another option's value causes a warning, on every provider. */
 @Isolated("the commands of other tests configure the same logger")
@@ -67,6 +69,15 @@ class SwallowedOptionsTest {
             assertThat(warnings.messages()).noneMatch(message -> message.contains("hush"));
             assertThat(client.namespace()).isEqualTo("holdfast");
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"jdbc:mysql", "jdbc:postgresql"})
+    void aPasswordInTheUserNameIsNeverShown(String scheme) {
+        String uri = uri(scheme, "user=app?password=hush").replace("app@", "");
+        assertThatThrownBy(() -> LockProviders.open(uri))
+                .hasMessageNotContaining("hush")
+                .hasMessageContaining("&password=");
     }
 
     @Test

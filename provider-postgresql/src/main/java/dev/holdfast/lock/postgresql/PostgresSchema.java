@@ -88,7 +88,8 @@ final class PostgresSchema {
         String schema = settings.schema().isEmpty() ? search(session, settings, used) : settings.schema();
         Description found = describe(session, schema);
         if (!found.usable()) {
-            throw noSchema("schema " + schema);
+            // A wrong separator in the URI can make a password part of the name.
+            throw noSchema("schema " + schema.replaceFirst("(?s)=.*", "=***"));
         }
         requireColumns(schema, found);
         if (!found.complete()) {

@@ -74,6 +74,9 @@ class PostgresSetupIT extends SchemaPerTest {
                 .hasMessageContaining("create-table is false");
         assertThatThrownBy(() -> client(server.options().option("schema", "absent")))
                 .hasMessageContaining("schema absent does not exist");
+        assertThatThrownBy(() -> client(server.options().option("schema", "public?password=s3cret")))
+                .hasMessageContaining("schema public?password=*** does not exist")
+                .hasMessageNotContaining("s3cret");
     }
 
     @ParameterizedTest

@@ -145,6 +145,12 @@ public final class LockEngine implements Semaphores.Engine {
 
     private static LockOptions normalize(LockProvider provider, LockOptions given) {
         LockOptions options = provider.normalize(given);
+        // Such a login fails anyway, and both the client and the server would log the user name.
+        if (options.user().orElse("").matches("(?is).*[?;]password=.*")) {
+            throw new LockConfigurationException(
+                    "Cannot open the client",
+                    List.of("the user name contains the password; write &password= after it"));
+        }
         if (given.credentials().isPresent() && options.credentials().isEmpty()) {
             // A provider that rebuilds the options may not know the supplier, which must not be ignored silently.
             options = options.toBuilder().credentials(given.credentials().get()).build();
