@@ -72,6 +72,7 @@ class SamplesTest {
             import java.util.*;
             import java.util.concurrent.CompletableFuture;
             import java.util.stream.*;
+            import javax.sql.DataSource;
             import reactor.core.publisher.Mono;
             import redis.clients.jedis.RedisClient;
             import static java.time.Duration.*;
