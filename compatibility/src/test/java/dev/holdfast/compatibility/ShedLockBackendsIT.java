@@ -30,7 +30,7 @@ class ShedLockBackendsIT {
     private final LockConfiguration job = new LockConfiguration(Instant.now(), "job", HOUR, Duration.ZERO);
 
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "postgresql", "mongodb", "etcd"})
+    @ValueSource(strings = {"redis", "postgresql", "mysql-lease-table", "mongodb", "etcd"})
     void theServerKeepsTheLockForLockAtMostFor(String scheme) throws Exception {
         try (Servers servers = Servers.start(scheme);
                 LoggedWarnings warnings = new LoggedWarnings(HoldfastLockProvider.class);
