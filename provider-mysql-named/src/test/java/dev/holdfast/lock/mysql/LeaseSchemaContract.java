@@ -131,12 +131,50 @@ abstract class LeaseSchemaContract extends LeaseTableFixture {
     }
 
     @Test
-    void droppedTablesAreCreatedAgain() throws Exception {
+    void runningClientDoesNotReplaceAMissingTable() throws Exception {
+        try (LockClient holder = open();
+                LockClient rival = open()) {
+            Lease lease = holder.acquire(JOB);
+            server.run("RENAME TABLE holdfast_lease TO holdfast_lease_copy");
+            assertThatThrownBy(() -> rival.tryAcquire(JOB))
+                    .isInstanceOf(LockRefusedException.class)
+                    .hasMessageContaining("open a new client");
+            server.run("RENAME TABLE holdfast_lease_copy TO holdfast_lease");
+            assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
+        }
+    }
+
+    @Test
+    void triggerThatHidesTheTokenCausesAnErrorAndLeavesNothingLocked() throws Exception {
         try (LockClient client = open()) {
-            Lease before = client.acquire(JOB);
-            dropTables();
-            assertThat(before.release()).isEqualTo(ReleaseOutcome.NOT_HELD);
-            assertThat(tokenOf(client, JOB)).isGreaterThan(before.token());
+            server.run(
+                    "CREATE TABLE holdfast_lease_copy (id CHAR(64) PRIMARY KEY)",
+                    "CREATE TRIGGER audit AFTER INSERT ON holdfast_lease FOR EACH ROW"
+                            + " REPLACE INTO holdfast_lease_copy VALUES (NEW.id)");
+            assertThatThrownBy(() -> client.tryAcquire(JOB)).hasMessageContaining("trigger");
+            assertThatThrownBy(this::open)
+                    .isInstanceOf(LockConfigurationException.class)
+                    .hasMessageContaining("trigger");
+            server.run("DROP TRIGGER audit");
+            assertThat(tokenOf(client, JOB)).isPositive();
+        }
+    }
+
+    @Test
+    void sweepLocksOnlyTheRowsThatItDeletes() throws Exception {
+        try (LockClient client = open();
+                Connection admin = server.admin();
+                Statement operator = admin.createStatement()) {
+            for (int i = 0; i < 50; i++) {
+                tokenOf(client, LockRequest.of("old-" + i));
+            }
+            server.run("UPDATE holdfast_lease SET expires_at = '2020-01-01'", "ANALYZE TABLE holdfast_lease");
+            tokenOf(client, JOB);
+            String id = server.queryOne("SELECT id FROM holdfast_lease WHERE name = 'job'");
+            admin.setAutoCommit(false);
+            operator.execute("SELECT * FROM holdfast_lease WHERE id = '" + id + "' FOR UPDATE");
+            open().close();
+            assertThat(server.query("SELECT name FROM holdfast_lease")).containsExactly("job");
         }
     }
 

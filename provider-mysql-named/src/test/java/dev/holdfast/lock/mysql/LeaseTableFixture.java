@@ -33,7 +33,7 @@ abstract class LeaseTableFixture {
     }
 
     void dropTables() throws SQLException {
-        server.run("DROP TABLE IF EXISTS holdfast_lease, holdfast_lease_floor");
+        server.run("DROP TABLE IF EXISTS holdfast_lease, holdfast_lease_floor, holdfast_lease_copy");
     }
 
     void grant(String privileges) throws SQLException {

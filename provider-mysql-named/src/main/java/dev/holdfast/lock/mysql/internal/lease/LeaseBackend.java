@@ -72,7 +72,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
         try {
             send(
                     time.nanoTime() + connectTimeout + TABLE_WAIT,
-                    timeout -> runIdempotent("preparing holdfast_lease", timeout, withTables(statement -> true)));
+                    timeout -> runIdempotent("the check of the lease table", timeout, withTables(statement -> true)));
             sweeper.sweepAtOpen();
         } catch (BackendException e) {
             // An application must be able to start during a backup. Its first acquire then checks the tables.
@@ -82,21 +82,13 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
         }
     }
 
-    /** Prepares the tables before their first use, and again if they were dropped, as a test's cleanup does. */
+    /** Prepares the tables before their first use. */
     private <T> Request<T> withTables(Request<T> request) {
         return statement -> {
-            if (prepared) {
-                try {
-                    return request.run(statement);
-                } catch (SQLException e) {
-                    if (!LeaseTable.isMissing(e)) {
-                        throw e;
-                    }
-                    prepared = false;
-                }
+            if (!prepared) {
+                LeaseSchema.prepare(statement, settings.mayCreate());
+                prepared = true;
             }
-            LeaseSchema.prepare(statement, settings.mayCreate());
-            prepared = true;
             return request.run(statement);
         };
     }
@@ -157,7 +149,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
                     "Cannot raise tokens above " + floor + ": the limit on MySQL is " + MAX_FLOOR);
         }
         sendIdempotent(
-                "raising the tokens", deadline, withTables(statement -> LeaseTable.raiseFloor(statement, floor)));
+                "a raise of the tokens", deadline, withTables(statement -> LeaseTable.raiseFloor(statement, floor)));
     }
 
     private int deleteIdleRows() throws BackendException, InterruptedException {
@@ -199,6 +191,9 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     protected BackendException translate(Throwable failure) {
+        if (failure instanceof LeaseTable.MissingKeyException) {
+            return new BackendException(BackendException.Kind.UNCLEAR, String.valueOf(failure.getMessage()), failure);
+        }
         return failure instanceof LockConfigurationException
                 ? new BackendException(BackendException.Kind.REFUSED, String.valueOf(failure.getMessage()), failure)
                 : super.translate(failure);

@@ -70,17 +70,22 @@ final class LeaseSchema {
         }
     }
 
-    /** A lost generated key would make every lock seem busy, and a repeated one would grant a busy lock. */
+    /** A proxy that repeats an earlier generated key would grant a busy lock. */
     private static void testLock(Statement statement) throws SQLException {
         String name = UUID.randomUUID().toString();
-        OptionalLong token = TEST_LOCKS.take(statement, name, "holder", TEST_LEASE);
-        boolean works = token.isPresent()
-                && TEST_LOCKS.take(statement, name, "rival", TEST_LEASE).isEmpty()
-                && TEST_LOCKS.take(statement, name, "holder", TEST_LEASE).equals(token)
-                && TEST_LOCKS.extend(statement, new Grant(name, "holder", token.getAsLong()), TEST_LEASE);
+        boolean works;
+        try {
+            OptionalLong token = TEST_LOCKS.take(statement, name, "holder", TEST_LEASE);
+            works = token.isPresent()
+                    && TEST_LOCKS.take(statement, name, "rival", TEST_LEASE).isEmpty()
+                    && TEST_LOCKS.take(statement, name, "holder", TEST_LEASE).equals(token)
+                    && TEST_LOCKS.extend(statement, new Grant(name, "holder", token.getAsLong()), TEST_LEASE);
+        } catch (LeaseTable.MissingKeyException e) {
+            works = false;
+        }
         TEST_LOCKS.delete(statement, name);
         if (!works) {
-            throw unsuitable("a test lock gave a wrong result; connect without any proxy or JDBC wrapper that changes"
+            throw unsuitable("a test lock gave a wrong result; remove any trigger, proxy or JDBC wrapper that changes"
                     + " generated keys, and check that the tables are defined as follows: " + migration());
         }
     }

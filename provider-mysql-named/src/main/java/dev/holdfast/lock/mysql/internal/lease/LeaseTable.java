@@ -55,6 +55,18 @@ final class LeaseTable {
     private static final int READ_ONLY = 1290;
     private static final int OUT_OF_RANGE = 1690;
 
+    /** The generated key of an acquire that finds the lock busy. It exceeds every token. */
+    private static final long BUSY = 9_000_000_000_000_000_000L;
+
+    /** Reports that the response to an acquire does not tell whether the lock was taken. */
+    static final class MissingKeyException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        MissingKeyException() {
+            super("The response to an acquire has no generated key; remove any trigger on holdfast_lease");
+        }
+    }
+
     private final String namespace;
     private final String lowestToken;
 
@@ -66,25 +78,33 @@ final class LeaseTable {
     /**
      * Takes a lock and returns its token, or returns empty if it is busy.
      *
-     * <p>The server returns the last argument of {@code LAST_INSERT_ID} as the generated key, and 0 means none. The
+     * <p>The server returns the last argument of {@code LAST_INSERT_ID} as the generated key. The
      * assignments give the same result whether or not each sees those before it, which depends on MariaDB's SQL mode.
      */
     OptionalLong take(Statement statement, String name, String owner, Duration lease) throws SQLException {
         String me = text(owner);
-        String granted = "IF(" + HELD + ", IF(owner = " + me + ", token, 0), GREATEST(token + 1, " + lowestToken + "))";
+        String granted = "IF(" + HELD + ", IF(owner = " + me + ", token, " + BUSY + "), GREATEST(token + 1, "
+                + lowestToken + "))";
         String sql = "INSERT INTO holdfast_lease (id, namespace, name, owner, token, expires_at)"
                 + " VALUES (IF(" + WRITABLE + ", " + id(name) + ", NULL), " + text(namespace) + ", " + text(name)
                 + ", " + me + ", LAST_INSERT_ID(" + lowestToken + "), " + after(lease) + ")"
-                + " ON DUPLICATE KEY UPDATE token = GREATEST(token, LAST_INSERT_ID(" + granted + ")),"
+                + " ON DUPLICATE KEY UPDATE token = GREATEST(token, LAST_INSERT_ID(" + granted + ") MOD " + BUSY + "),"
                 + " owner = IF(" + HELD + ", owner, " + me + "),"
                 + " expires_at = IF(" + HELD + " AND owner <> " + me + ", expires_at, " + extended(lease) + ")";
         try {
-            statement.executeUpdate(sql, Statement.RETURN_GENERATED_KEYS);
+            // With useAffectedRows, a driver reports neither a row nor a key for a busy lock.
+            if (statement.executeUpdate(sql, Statement.RETURN_GENERATED_KEYS) == 0) {
+                return OptionalLong.empty();
+            }
         } catch (SQLException e) {
             throw explained(e);
         }
         try (ResultSet keys = statement.getGeneratedKeys()) {
-            return keys.next() && keys.getLong(1) > 0 ? OptionalLong.of(keys.getLong(1)) : OptionalLong.empty();
+            long key = keys.next() ? keys.getLong(1) : 0;
+            if (key <= 0) {
+                throw new MissingKeyException();
+            }
+            return key == BUSY ? OptionalLong.empty() : OptionalLong.of(key);
         }
     }
 
@@ -120,10 +140,12 @@ final class LeaseTable {
         }
         if (!ids.isEmpty()) {
             raiseFloor(statement, highest);
+            // A table scan would lock the live leases too.
             write(
                     statement,
-                    "DELETE FROM holdfast_lease WHERE id IN (" + String.join(",", ids) + ") AND token <= " + highest
-                            + " AND " + IDLE + " AND " + WRITABLE);
+                    "DELETE holdfast_lease FROM holdfast_lease FORCE INDEX (PRIMARY) WHERE id IN ("
+                            + String.join(",", ids) + ") AND token <= " + highest + " AND " + IDLE + " AND "
+                            + WRITABLE);
         }
         return ids.size();
     }
@@ -159,7 +181,8 @@ final class LeaseTable {
                 locks.add(new LockStatus(name, Optional.of(holder), Optional.empty()));
             }
         } catch (SQLException e) {
-            if (!isMissing(e)) {
+            // A client that only inspects has not created the table.
+            if (e.getErrorCode() != NO_SUCH_TABLE) {
                 throw explained(e);
             }
         }
@@ -168,14 +191,7 @@ final class LeaseTable {
 
     private static boolean updateLease(Statement statement, String assignments, String condition) throws SQLException {
         String sql = "UPDATE holdfast_lease SET " + assignments + " WHERE " + WRITABLE + " AND " + condition;
-        try {
-            return write(statement, sql) > 0;
-        } catch (SQLException e) {
-            if (isMissing(e)) {
-                return false;
-            }
-            throw e;
-        }
+        return write(statement, sql) > 0;
     }
 
     private static int write(Statement statement, String sql) throws SQLException {
@@ -186,16 +202,19 @@ final class LeaseTable {
         }
     }
 
-    /** Replaces the overflow of {@link #WRITABLE} by the error that other users get from a read-only server. */
     private static SQLException explained(SQLException e) {
+        if (e.getErrorCode() == NO_SUCH_TABLE) {
+            // An empty table would grant the locks that are still held.
+            return new SQLException(
+                    e.getMessage() + "; restore the table, or open a new client, which creates it",
+                    e.getSQLState(),
+                    NO_SUCH_TABLE);
+        }
+        // The overflow of WRITABLE becomes the error that other users get from a read-only server.
         return e.getErrorCode() == OUT_OF_RANGE
                         && String.valueOf(e.getMessage()).contains("UNSIGNED")
                 ? new SQLException("the server is read-only", "HY000", READ_ONLY)
                 : e;
-    }
-
-    static boolean isMissing(SQLException e) {
-        return e.getErrorCode() == NO_SUCH_TABLE;
     }
 
     private String heldBy(Grant grant) {
