@@ -19,8 +19,8 @@ final class LeaseTableWarning {
                 LOG.log(
                         System.Logger.Level.WARNING,
                         "The schema " + session.schema() + " has the table holdfast_lease, but this client uses named"
-                                + " locks, so it neither sees nor excludes the holders in that table. Set"
-                                + " lease-table=true on all clients, or drop the table if no client uses it");
+                                + " locks, so it neither sees nor excludes the holders in that table. If the other"
+                                + " clients have lease-table=true, set it here too; otherwise see docs/migration.md");
             }
         } catch (SQLException e) {
             // A warning must not keep a client from locking.
