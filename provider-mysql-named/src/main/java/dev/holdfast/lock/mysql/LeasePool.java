@@ -27,7 +27,7 @@ final class LeasePool {
 
     /** Opens a session on the calling thread. */
     interface Opener {
-        LeaseSession open(long deadline) throws BackendException;
+        LeaseSession open(long deadline) throws BackendException, InterruptedException;
     }
 
     private final Opener opener;
@@ -70,7 +70,7 @@ final class LeasePool {
                 mutex.unlock();
             }
             return add(opener.open(deadline));
-        } catch (BackendException | RuntimeException | Error e) {
+        } catch (BackendException | InterruptedException | RuntimeException | Error e) {
             permits.release();
             throw e;
         }

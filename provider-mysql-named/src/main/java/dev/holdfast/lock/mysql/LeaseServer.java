@@ -22,11 +22,13 @@ final class LeaseServer implements Database {
     private final TimeSource time;
     private final LeasePool pool;
     private final LeaseMonitor monitor;
+    private final StalledStatements stalled;
 
     LeaseServer(ConnectionSource source, MySqlSettings settings, int connections, TimeSource time) {
         this.source = source;
         this.settings = settings;
         this.time = time;
+        this.stalled = new StalledStatements(time, settings.operationTimeout(), connections);
         this.pool = new LeasePool(this::openSession, source.isBorrowed(), settings, connections, time);
         this.monitor = new LeaseMonitor(settings, time, this::probeInBackground, pool::retireAll);
     }
@@ -37,7 +39,7 @@ final class LeaseServer implements Database {
         monitor.start();
     }
 
-    private LeaseSession openSession(long deadline) throws BackendException {
+    private LeaseSession openSession(long deadline) throws BackendException, InterruptedException {
         long timeout = responseTimeout(deadline);
         try {
             Credentials login = settings.credentials().current();
@@ -45,9 +47,17 @@ final class LeaseServer implements Database {
             try {
                 LeaseSession session =
                         new LeaseSession(connection, source.isBorrowed(), login, settings.operationTimeout(), timeout);
+                if (!stalled.awaitRoom(session, deadline)) {
+                    SessionCloser.close(session);
+                    throw MySqlErrors.unavailable(
+                            settings.server(),
+                            "earlier statements have stalled; check replication, the disk and backups",
+                            null);
+                }
+                session.configure();
                 monitor.admit(session);
                 return session;
-            } catch (SQLException | RuntimeException | Error e) {
+            } catch (SQLException | InterruptedException | RuntimeException | Error e) {
                 MySqlSession.abort(connection);
                 throw e;
             }
@@ -99,6 +109,9 @@ final class LeaseServer implements Database {
             boolean outdated =
                     MySqlErrors.isAccessDenied(e) && settings.credentials().mayBeOutdated(session.login());
             broken = outdated || MySqlErrors.endsSession(e) || MySqlErrors.isNotPrimary(e) || session.mayLackQuorum(e);
+            if (MySqlErrors.isTimeout(e)) {
+                stalled.requestTimedOut();
+            }
             if (broken) {
                 // A restart, a switchover or a firewall usually affects the other sessions too.
                 monitor.probeNextSession();

@@ -27,13 +27,14 @@ final class LeaseSession implements SqlSession {
     private final String schema;
     private final boolean galera;
     private final String server;
+    private final String setVariables;
     private final String restoreVariables;
 
     // Guarded by the pool's mutex.
     long retireAt;
     boolean retired;
 
-    /** Sets the connection up. The caller aborts the connection if this constructor fails. */
+    /** Reads the session's settings. The caller aborts the connection if this constructor fails. */
     LeaseSession(Connection connection, boolean borrowed, Credentials login, long operationTimeout, long timeoutNanos)
             throws SQLException {
         this.connection = connection;
@@ -69,9 +70,14 @@ final class LeaseSession implements SqlSession {
             // A node must apply earlier commits first, or a release could miss a grant that another node made.
             changes.put("wsrep_sync_wait", "7");
         }
-        statement.execute(setStatement(changes));
+        setVariables = setStatement(changes);
         variables.keySet().retainAll(changes.keySet());
         restoreVariables = setStatement(variables);
+    }
+
+    /** Sets the session's variables. From then on, a Galera node that is behind delays every query. */
+    void configure() throws SQLException {
+        statement.execute(setVariables);
     }
 
     private static String setStatement(Map<String, String> variables) {

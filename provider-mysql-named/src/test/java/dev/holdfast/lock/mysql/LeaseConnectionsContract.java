@@ -110,7 +110,7 @@ abstract class LeaseConnectionsContract extends LeaseTableFixture {
         }
     }
 
-    private long sessions(String condition) throws SQLException {
+    long sessions(String condition) throws SQLException {
         return server.queryNumber("SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE " + condition);
     }
 

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.Statement;
@@ -37,6 +39,8 @@ class LeaseTableMariaDbIT {
                 client.raiseTokensAbove(tokenOf(client, JOB));
                 client.revoke("job", "nobody");
             }
+            server.run("UPDATE holdfast_lease SET expires_at = '2020-01-01'");
+            open().close(); // sweeps the row
             List<String> events = new ArrayList<>();
             try (Connection admin = server.admin();
                     Statement statement = admin.createStatement();
@@ -60,6 +64,28 @@ class LeaseTableMariaDbIT {
     class Connections extends LeaseConnectionsContract {
         Connections() {
             super(SERVER, "mariadb");
+        }
+
+        /** Each commit waits for a replica that does not exist, and no lock timeout ends that wait. */
+        @Test
+        void stalledCommitsDoNotFillTheServerWithSessions() throws Exception {
+            grant("ALL");
+            try (LockClient client =
+                    open(server.options().user(USER).option("connections", "4").option("operation-timeout", "1s"))) {
+                server.run(
+                        "SET GLOBAL rpl_semi_sync_master_timeout = 600000, GLOBAL rpl_semi_sync_master_enabled = ON");
+                try {
+                    for (int i = 0; i < 25; i++) {
+                        LockRequest request = LockRequest.of("stalled-" + i);
+                        assertThatThrownBy(() -> client.tryAcquire(request))
+                                .isInstanceOf(LockUnavailableException.class);
+                    }
+                    assertThat(sessions("USER = '" + USER + "'")).isLessThanOrEqualTo(9);
+                } finally {
+                    server.run("SET GLOBAL rpl_semi_sync_master_enabled = OFF");
+                }
+                assertThat(tokenOf(client, JOB)).isPositive();
+            }
         }
     }
 }
