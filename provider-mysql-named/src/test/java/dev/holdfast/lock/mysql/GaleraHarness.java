@@ -9,16 +9,23 @@ import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.GaleraCluster;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Connects the TCK's clients to the nodes of a Galera cluster in turn. A client stays with its node through a fault. */
 final class GaleraHarness implements Harness {
     private final GaleraCluster cluster;
+    private final List<GaleraNode> nodes;
     private final LeaseTableHarness firstNode;
     private final AtomicInteger clients = new AtomicInteger();
 
     GaleraHarness(GaleraCluster cluster) {
         this.cluster = cluster;
+        Set<Node> faulty = ConcurrentHashMap.newKeySet();
+        nodes = cluster.nodes().stream()
+                .map(node -> new GaleraNode(node, cluster, faulty))
+                .toList();
         // The hooks must see the commits of the other nodes. The server's default stays, because clients must cope with
         // it.
         TestServer server = new TestServer(cluster.nodes().get(0), "&sessionVariables=wsrep_sync_wait=7");
@@ -26,7 +33,7 @@ final class GaleraHarness implements Harness {
     }
 
     private Node nextNode() {
-        return nodes().get(clients.getAndIncrement() % nodes().size());
+        return cluster.nodes().get(clients.getAndIncrement() % nodes().size());
     }
 
     @Override
@@ -43,8 +50,8 @@ final class GaleraHarness implements Harness {
     }
 
     @Override
-    public List<Node> nodes() {
-        return cluster.nodes();
+    public List<GaleraNode> nodes() {
+        return nodes;
     }
 
     /** Omits the empty restart, after which the fixture's first node would found a second cluster. */
@@ -58,12 +65,12 @@ final class GaleraHarness implements Harness {
         return List.of(Injection.of(
                 "all nodes are read-only",
                 () -> runOnEachNode("SET GLOBAL read_only = ON"),
-                () -> new TestServer(nodes().get(0)).queryNumber("SELECT @@read_only") == 1,
+                () -> new TestServer(cluster.nodes().get(0)).queryNumber("SELECT @@read_only") == 1,
                 () -> runOnEachNode("SET GLOBAL read_only = OFF")));
     }
 
     private void runOnEachNode(String sql) throws SQLException {
-        for (Node node : nodes()) {
+        for (Node node : cluster.nodes()) {
             new TestServer(node).run(sql);
         }
     }

@@ -80,7 +80,16 @@ public final class GaleraCluster implements AutoCloseable {
 
     /** Waits until all nodes respond. The donor of a state transfer can be ready later than the node that joined. */
     public void awaitAllNodes() throws Exception {
-        Wait.until("all Galera nodes are synchronized", () -> nodes.stream().allMatch(Node::answers));
+        Wait.until("all Galera nodes are synchronized", () -> nodes.stream().allMatch(this::seesAllNodes));
+    }
+
+    /** A node that was paused reports its old state at first, but the others have evicted it. */
+    private boolean seesAllNodes(Node node) {
+        try {
+            return status(node, "wsrep_cluster_size").equals("3") && node.answers();
+        } catch (SQLException unavailable) {
+            return false;
+        }
     }
 
     /** Returns a status variable of a node, such as {@code wsrep_cluster_size}. */
