@@ -108,13 +108,23 @@ public final class AdapterTck {
     }
 
     /**
+     * Declares that every lock expires after this constant time, whatever lease {@code tryLock} requests. The checks wait
+     * for leases to end, so configure a short one, such as 3 seconds.
+     *
+     * @throws IllegalArgumentException if the lease is shorter than a second
+     */
+    public AdapterTck lease(Duration lease) {
+        return declare(LockKind.FIXED_LEASE, lease);
+    }
+
+    /**
      * Declares that the library renews each lock in the background, after at most half of this lease. The checks wait
      * for leases to end, so configure a short one, such as 3 seconds.
      *
      * @throws IllegalArgumentException if the lease is shorter than a second
      */
     public AdapterTck watchdog(Duration lease) {
-        return keptAlive(LockKind.WATCHDOG, lease);
+        return declare(LockKind.WATCHDOG, lease);
     }
 
     /**
@@ -125,14 +135,14 @@ public final class AdapterTck {
      * @throws IllegalArgumentException if the timeout is shorter than a second
      */
     public AdapterTck session(Duration timeout) {
-        return keptAlive(LockKind.SESSION, timeout);
+        return declare(LockKind.SESSION, timeout);
     }
 
-    private AdapterTck keptAlive(LockKind kind, Duration length) {
+    private AdapterTck declare(LockKind kind, Duration length) {
         if (length.compareTo(MIN_LEASE) < 0) {
             throw new IllegalArgumentException("a lease or session of " + length + " is too short; use 1 s or more");
         }
-        return new AdapterTck(name, lock.keptAlive(kind, length), nodes, failover);
+        return new AdapterTck(name, lock.declare(kind, length), nodes, failover);
     }
 
     /**

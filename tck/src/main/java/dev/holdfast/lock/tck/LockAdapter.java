@@ -5,8 +5,8 @@ import java.time.Duration;
 
 /**
  * Connects an existing lock class to {@link AdapterTck}, without a Holdfast provider. The server must free the
- * lock of a silent client: after the requested lease, or after a {@linkplain AdapterTck#watchdog watchdog's lease} or a
- * {@linkplain AdapterTck#session session}.
+ * lock of a silent client: after the requested lease, a {@linkplain AdapterTck#lease constant one}, a {@linkplain
+ * AdapterTck#watchdog watchdog's lease} or a {@linkplain AdapterTck#session session}.
  *
  * <p>An adapter is one client of the server, and must be thread-safe. All calls for one acquisition come from the same
  * thread and have the same {@code owner}, so the lock may identify its holder by either. That thread
@@ -24,7 +24,7 @@ public interface LockAdapter extends AutoCloseable {
      * Tries once to acquire a lock, without waiting, and returns whether it was granted.
      *
      * @param owner an ID that is unique to this acquisition
-     * @param lease how long the server must keep the lock; always the declared length for a watchdog or a session
+     * @param lease how long the server must keep the lock; always the declared length, if there is one
      */
     boolean tryLock(String name, String owner, Duration lease) throws Exception;
 

@@ -170,7 +170,7 @@ final class AdapterDriver implements LockDriver {
     }
 
     private Duration lease(LockRequest request) {
-        if (lock.kind().isKeptAlive()) {
+        if (lock.declared()) {
             return lock.lease();
         }
         return settings.lasting() && request.isRenewed() ? LASTING_LEASE : request.lease();

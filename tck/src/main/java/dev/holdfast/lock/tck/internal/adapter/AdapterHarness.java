@@ -214,6 +214,11 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     }
 
     @Override
+    public boolean hasDeclaredLease() {
+        return lock.declared();
+    }
+
+    @Override
     public LockDriver open(Route route, LockOptions options, boolean undisturbed) {
         return open(route, options.reader(List.of()).get(LockOptions.OPERATION_TIMEOUT), undisturbed);
     }
@@ -260,6 +265,12 @@ public final class AdapterHarness implements Harness, LockDriver.AdapterFactory 
     @Override
     public Duration kept() {
         return kind == LockKind.SESSION ? lease().multipliedBy(3).dividedBy(2) : lease();
+    }
+
+    /** A call that fails during a fault can leave its lock taken, and the TCK cannot shorten a constant lease. */
+    @Override
+    public Duration recovery() {
+        return Harness.super.recovery().plus(lock.declared() && !kind.isKeptAlive() ? lease() : Duration.ZERO);
     }
 
     @Override

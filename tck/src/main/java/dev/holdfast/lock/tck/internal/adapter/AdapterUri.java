@@ -30,7 +30,7 @@ public final class AdapterUri {
         String servers = lock.servers().stream()
                 .map(server -> server.getHostString() + " " + server.getPort())
                 .collect(Collectors.joining(","));
-        return Stream.concat(Stream.of(servers, lock.kind(), lock.lease()), type.words().stream())
+        return Stream.concat(Stream.of(servers, lock.kind(), lock.lease(), lock.declared()), type.words().stream())
                 .map(word -> URLEncoder.encode(word.toString(), UTF_8))
                 .collect(Collectors.joining("/", SCHEME, ""));
     }
@@ -56,14 +56,15 @@ public final class AdapterUri {
                 .map(parts -> new InetSocketAddress(parts[0], Integer.parseInt(parts[1])))
                 .toList();
         try {
-            Class<? extends LockAdapter> type = Class.forName(words.get(3)).asSubclass(LockAdapter.class);
+            Class<? extends LockAdapter> type = Class.forName(words.get(4)).asSubclass(LockAdapter.class);
             return new AdaptedLock(
                     servers,
-                    new AdapterClass(type, servers.size(), words.subList(4, words.size())),
+                    new AdapterClass(type, servers.size(), words.subList(5, words.size())),
                     LockKind.valueOf(words.get(1)),
-                    Duration.parse(words.get(2)));
+                    Duration.parse(words.get(2)),
+                    Boolean.parseBoolean(words.get(3)));
         } catch (ClassNotFoundException e) {
-            throw new IllegalStateException("the adapter " + words.get(3) + " is not on java.class.path", e);
+            throw new IllegalStateException("the adapter " + words.get(4) + " is not on java.class.path", e);
         }
     }
 }

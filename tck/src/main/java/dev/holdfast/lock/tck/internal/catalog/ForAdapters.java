@@ -11,8 +11,8 @@ import java.lang.annotation.Target;
  *
  * <p>Such a check does not call {@code TestClient.lockClient()}, and expects no cleanup, retry or loss notification
  * from the client. A holder whose lease must last comes from {@code CheckContext.newClient}: a lock without a watchdog
- * or session then gets a long lease instead of renewals. A holder whose lease must expire comes from {@code
- * newImpatientClient}.
+ * or session then gets a long lease instead of renewals, unless its lease is constant. A holder whose lease must expire
+ * comes from {@code newImpatientClient}.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -2,9 +2,9 @@ package dev.holdfast.lock.tck.internal.catalog;
 
 /** The ways in which the lock of an adapter is kept, and ends. */
 public enum LockKind {
-    /** The lock has the requested lease, which cannot be extended. */
+    /** The lock has the requested or a constant lease, which cannot be extended. */
     FIXED_LEASE,
-    /** The lock has the requested lease, and the TCK renews it through the adapter. */
+    /** The lock has the requested or a constant lease, and the TCK renews it through the adapter. */
     EXTENSIBLE_LEASE,
     /** All locks have the same lease, which the library renews in the background. */
     WATCHDOG,

@@ -21,8 +21,8 @@ import dev.holdfast.lock.tck.internal.fixture.Leases;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.Event;
+import dev.holdfast.lock.tck.internal.trial.AdapterErrors;
 import dev.holdfast.lock.tck.internal.trial.Clients;
-import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
 import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
 import dev.holdfast.lock.tck.internal.trial.Victim;
 import java.util.Optional;
@@ -98,6 +98,9 @@ public interface ClientFaultChecks {
             TestClient b = ctx.newClient();
             scenario.beginFault(
                     "a client's packets are dropped in both directions for longer than its lease", b.guarantees());
+            if (ctx.isAdapter()) {
+                AdapterErrors.assertPartitionGrantsNothing(ctx, b);
+            }
             String x = ctx.newLockName();
             Lease held = a.assertAcquires(modes.holder(ctx.request(x)));
             a.partition();
@@ -212,10 +215,9 @@ public interface ClientFaultChecks {
             a.delayNextRequest();
             VerifiedFaults.assertActive(ctx, modes, a, x);
             Lease next = b.assertAcquires(modes.rival(ctx.request(x)));
-            ctx.conditions().requestDelayed(x, a.awaitCalls());
+            ctx.conditions().requestDelayed(x, true);
             if (ctx.isAdapter()) {
-                // The late acquire would occupy a lock that the library's cleanup has freed, and so hide that.
-                LeaseProbe.assertExcludes(ctx, next, ctx.newClient(), a + " has given up an acquire");
+                next = AdapterErrors.holdUntilCallsEnd(ctx, a, b, next);
             }
             a.deliverDelayed();
             ctx.sleep(ctx.lease().dividedBy(2));
@@ -227,7 +229,10 @@ public interface ClientFaultChecks {
                     ctx, a, y -> modes.holder(ctx.request(y)).fixedLease(ctx.lease()), a::delayNextRequest);
             Lease after = acquireAfterFault(ctx, modes, b, held.name(), "A's lease has ended");
             scenario.compareTokens(after, FaultScenario.tokenOrZero(held));
-            ctx.conditions().requestDelayed(held.name(), a.awaitCalls());
+            ctx.conditions().requestDelayed(held.name(), true);
+            if (ctx.isAdapter()) {
+                after = AdapterErrors.holdUntilCallsEnd(ctx, a, b, after);
+            }
             a.deliverDelayed();
             ctx.sleep(ctx.lease().dividedBy(2));
             recordAttemptOnHeldLock(
@@ -242,7 +247,7 @@ public interface ClientFaultChecks {
         Lease foreign = rival.assertAcquires(ctx.request(ctx.newLockName()));
         Lease renewed = client.assertAcquires(ctx.request(ctx.newLockName()));
         client.resetConnections();
-        client.assertBusyOrUnavailable(ctx.request(foreign.name()), rival + " holds it");
+        AdapterErrors.assertNoGrant(ctx, client, foreign);
         rival.release(
                 acquireAfterFault(ctx, Modes.EXCLUSIVE, rival, renewed.name(), "its holder cannot reach the server"));
         rival.release(foreign);

@@ -18,6 +18,7 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.report.UsualCause;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -112,9 +113,15 @@ public interface ExclusionChecks {
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x));
-        a.assertBusy(
-                ctx.request(x),
-                "the same client, and the same thread, holds it without reentrancy: " + Describe.lease(held));
+        String reason = (ctx.isAdapter()
+                        ? "another thread of the same client holds it: "
+                        : "the same client, and the same thread, holds it without reentrancy: ")
+                + Describe.lease(held);
+        if (ctx.isAdapter()) {
+            // A lock that also admits another client has another defect.
+            b.assertBusy(ctx.request(x), "A holds it: " + Describe.lease(held));
+        }
+        ctx.testFor(UsualCause.SHARED_HOLDER, () -> a.assertBusy(ctx.request(x), reason));
         ctx.startTask("another thread of A", () -> {
                     a.assertBusy(ctx.request(x), "another thread of the same client holds it: " + Describe.lease(held));
                     a.assertBusyFor(

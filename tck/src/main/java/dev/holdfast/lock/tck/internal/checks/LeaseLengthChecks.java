@@ -39,6 +39,7 @@ public interface LeaseLengthChecks {
     @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
     @Rule({"L1", "E1"})
     default void required_L1_leasesOfEveryMagnitudeAreKept(CheckContext ctx) throws Exception {
+        ctx.assumeApplicable(!ctx.hasConstantLease(), "all leases have the same length");
         ctx.assumeApplicable(ctx.effective().hold() == HoldModel.LEASE, "all locks last as long as their session");
         TestClient holder = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);

@@ -61,6 +61,7 @@ public interface LeaseTimingChecks {
     @Title("A lease with a fraction of a second is kept in full")
     @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
     default void required_L1_leaseOfNoWholeNumberOfSecondsIsKept(CheckContext ctx) throws Exception {
+        ctx.assumeApplicable(!ctx.hasConstantLease(), "all leases have the same length");
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         Duration seconds = Duration.ofSeconds(Math.max(1, ctx.lease().toSeconds()));
         Scenarios scenarios = new Scenarios(ctx);

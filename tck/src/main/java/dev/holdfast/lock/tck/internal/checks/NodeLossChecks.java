@@ -34,6 +34,7 @@ import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.trial.Clients;
+import dev.holdfast.lock.tck.internal.trial.InFlightUnlock;
 import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import dev.holdfast.lock.tck.internal.trial.Scenarios;
 import dev.holdfast.lock.tck.internal.trial.VerifiedFaults;
@@ -100,7 +101,9 @@ public interface NodeLossChecks {
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(modes.holder(ctx.request(x)));
         Task<Lease> waiter = startWaiter(ctx, w, modes.rival(ctx.request(x)));
-        Action heal = VerifiedFaults.inject(ctx, fault, injection);
+        // For a provider, Holdfast's client repeats a release (rule R3).
+        Optional<InFlightUnlock> unlock = ctx.isAdapter() ? Optional.of(new InFlightUnlock(ctx)) : Optional.empty();
+        Action heal = VerifiedFaults.inject(ctx, fault, injection, () -> unlock.ifPresent(InFlightUnlock::deliver));
         Lease other = b.assertAcquiresAfterRecovery(ctx.newLockName(), injection.name());
         if (fault == Fault.NODE_LOSS && ctx.isAdapter(LockKind.WATCHDOG)) {
             ctx.sleep(ctx.serverExpiry().plus(ctx.handoffLimit()));
@@ -115,6 +118,9 @@ public interface NodeLossChecks {
                 "while %s, a waiter was granted the lock that A holds: %s",
                 injection.name(),
                 Describe.lease(held));
+        if (unlock.isPresent()) {
+            unlock.get().assertFreesLock(b);
+        }
         a.release(held);
         Lease next =
                 waiter.get(ctx.harness().recovery().plus(ctx.serverExpiry()).plus(ctx.handoffLimit()));
@@ -295,7 +301,9 @@ public interface NodeLossChecks {
             throws InterruptedException {
         Duration wait = ctx.harness().recovery().multipliedBy(4);
         return ctx.isAdapter()
-                ? ctx.startTask("a waiter of " + w, () -> w.assertAcquiresWithin(wait, request, "A has released it"))
+                ? ctx.startTask(
+                        "a waiter of " + w,
+                        () -> w.assertAcquiresWithin(wait.plus(ctx.serverExpiry()), request, "A has released it"))
                 : LocalWaiters.start(ctx, w, () -> w.acquire(request.waitUpTo(wait)));
     }
 

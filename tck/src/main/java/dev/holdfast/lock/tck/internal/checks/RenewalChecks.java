@@ -45,7 +45,8 @@ public interface RenewalChecks {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
-        for (String x : ctx.newLockNames(ctx.rounds(10, 50))) {
+        // An adapter may keep a connection for each lock, and common pools have ten.
+        for (String x : ctx.newLockNames(ctx.isAdapter() ? 3 : ctx.rounds(10, 50))) {
             leases.add(a.assertAcquires(ctx.request(x)));
         }
         List<LeaseLoss> losses = new CopyOnWriteArrayList<>();

@@ -17,6 +17,7 @@ import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.report.UsualCause;
 import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import dev.holdfast.lock.tck.internal.trial.Processes;
 import dev.holdfast.lock.tck.process.History;
@@ -82,8 +83,11 @@ public interface WallClockChecks {
             processes.add(process);
         }
         // This comes first, because a lock that trusts the clocks can block the contention for minutes.
-        assertExcludes(ctx, processes.get(1), processes.get(0), "a process whose clock is 20 minutes ahead");
         assertExcludes(ctx, processes.get(0), processes.get(1), "a process whose clock is 20 minutes behind");
+        ctx.testFor(
+                UsualCause.CLIENT_CLOCK,
+                () -> assertExcludes(
+                        ctx, processes.get(1), processes.get(0), "a process whose clock is 20 minutes ahead"));
         Processes.contend(processes, x, rounds);
         ctx.assertSafe("the merged history of two processes, whose wall clocks are 20 minutes apart, is wrong");
     }
@@ -102,7 +106,9 @@ public interface WallClockChecks {
                 : ctx.requestWithTripleLease(x).lease();
         assertAcquires(holder, x, lease);
         holder.watch(x);
-        String response = rival.acquire(x, ctx.lease().multipliedBy(5).dividedBy(4), lease);
+        // The wait outlasts a renewal, but not a lease that cannot be lengthened.
+        Duration wait = ctx.lease().multipliedBy(ctx.hasConstantLease() ? 1 : 5).dividedBy(4);
+        String response = rival.acquire(x, wait, lease);
         Processes.assertHolds(holder, x, description + " got \"" + response + "\"");
         Processes.assertAvailable(response);
         assertTrue(response.equals("busy"), "%s is held, but %s got \"%s\"", x, description, response);

@@ -280,7 +280,7 @@ public final class FaultScenario {
             boolean unproved = claimed && !refuted.contains(property) && !preserved.contains(property);
             if (unproved && !checkFailed) {
                 String remedy = ctx.isAdapter()
-                        ? "use a longer watchdog lease or session"
+                        ? "configure and declare a longer lease or session"
                         : "configure longer leases with Harness.lasting()";
                 failures.add(property + " under " + fault
                         + " is claimed and was not proved: no lease or token outlasted"

@@ -82,8 +82,14 @@ public record Evidence(
         };
     }
 
-    private static String holder(LeaseRecord lease) {
-        return lease.shared() ? "the reader " + lease.holder() : lease.holder();
+    /** Names the holder of one of the two leases, and tells two callers of one client apart. */
+    public String nameOf(LeaseRecord lease) {
+        boolean sameClient = first.holder().equals(second.holder());
+        return lease.holder() + (sameClient ? " (caller " + (lease.equals(first) ? 1 : 2) + ")" : "");
+    }
+
+    private String holder(LeaseRecord lease) {
+        return (lease.shared() ? "the reader " : "") + nameOf(lease);
     }
 
     private static String millis(long nanos) {

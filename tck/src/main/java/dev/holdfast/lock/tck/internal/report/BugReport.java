@@ -99,11 +99,11 @@ public record BugReport(
     }
 
     /** Describes a lease from its grant to its end. */
-    static String describe(LeaseRecord lease) {
+    static String describe(Evidence evidence, LeaseRecord lease) {
         LeaseRecord.End end = lease.end();
         return "%s%s: granted at %s, %s, %s"
                 .formatted(
-                        lease.holder(),
+                        evidence.nameOf(lease),
                         lease.token().isPresent() ? ", token " + lease.token().getAsLong() : "",
                         millis(lease.grantedAt()),
                         lease.wasValid()
@@ -133,8 +133,8 @@ public record BugReport(
         StringBuilder out = new StringBuilder("[" + failure.label() + "] " + title() + "\n");
         evidence().ifPresent(evidence -> {
             out.append("  evidence: ").append(evidence).append('\n');
-            out.append(describe(evidence.first()).indent(4))
-                    .append(describe(evidence.second()).indent(4));
+            out.append(describe(evidence, evidence.first()).indent(4))
+                    .append(describe(evidence, evidence.second()).indent(4));
             overlap(evidence).ifPresent(overlap -> out.append(overlap.indent(4)));
             failure.result().evidence().stream()
                     .filter(other -> other.property() != evidence.property())

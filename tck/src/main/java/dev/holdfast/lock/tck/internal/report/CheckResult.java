@@ -59,6 +59,10 @@ public record CheckResult(
         return finding.kind() == Finding.Kind.TIMEOUT;
     }
 
+    boolean isSetupProblem() {
+        return finding.kind() == Finding.Kind.SETUP;
+    }
+
     boolean isPassed() {
         return outcome == Outcome.PASSED;
     }

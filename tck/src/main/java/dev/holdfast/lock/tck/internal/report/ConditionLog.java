@@ -42,6 +42,7 @@ public final class ConditionLog {
     private final Set<String> passed = ConcurrentHashMap.newKeySet();
     private final Set<Condition> injected = ConcurrentHashMap.newKeySet();
     private final List<Unclaimed> unclaimed = new CopyOnWriteArrayList<>();
+    private final Set<UsualCause> suspects = ConcurrentHashMap.newKeySet();
     private volatile long faultFreeUntil = Long.MIN_VALUE;
     private volatile boolean outage;
     private volatile boolean omittedByRevision;
@@ -96,6 +97,15 @@ public final class ConditionLog {
     /** Records that the lock's trial ran to its end. */
     public void trialPassed(String lock) {
         passed.add(lock);
+    }
+
+    /** Records that a step has failed as it does for a lock with this defect. */
+    public void suspect(UsualCause cause) {
+        suspects.add(cause);
+    }
+
+    Set<UsualCause> suspects() {
+        return suspects;
     }
 
     /** Records that a free lock was not granted within the harness's recovery time, despite retries. */

@@ -10,12 +10,19 @@ import java.util.List;
  * The verdict on safety under each condition.
  *
  * @param results one result for each condition, in the order of {@link Condition}
+ * @param narrowable whether a check that failed without a violation only narrows the verdict, as a skipped one does
  */
-public record ConditionVerdict(List<ConditionResult> results) {
+public record ConditionVerdict(List<ConditionResult> results, boolean narrowable) {
     static ConditionVerdict of(Report report) {
-        return new ConditionVerdict(Arrays.stream(Condition.values())
+        List<ConditionResult> results = Arrays.stream(Condition.values())
                 .map(condition -> ConditionResult.of(report, condition))
-                .toList());
+                .toList();
+        boolean passedBasics = results.stream()
+                .filter(result ->
+                        result.condition() == Condition.NO_FAULT || result.condition() == Condition.STALE_UNLOCK)
+                .allMatch(result -> result.status() == Status.PASSED);
+        return new ConditionVerdict(
+                results, report.isAdapter() && passedBasics && report.count(CheckResult.Outcome.MISSING) == 0);
     }
 
     /** Returns the conditions that have the given status. */
@@ -27,8 +34,8 @@ public record ConditionVerdict(List<ConditionResult> results) {
     }
 
     /**
-     * Returns the verdict in one sentence. The sentence calls a lock safe only if every safety check reached a result,
-     * and it covers only the conditions that were tested.
+     * Returns the verdict in one sentence. The sentence covers only the conditions that were tested. It calls a lock
+     * safe only if every safety check reached a result, or if it names the conditions of the others.
      */
     public String sentence() {
         List<Condition> violated = new ArrayList<>(results.stream()
@@ -43,8 +50,18 @@ public record ConditionVerdict(List<ConditionResult> results) {
             violated.remove(Condition.TIMED_OUT_REQUEST);
         }
         List<Condition> passed = with(Status.PASSED);
-        boolean complete =
-                passed.contains(Condition.NO_FAULT) && results.stream().noneMatch(ConditionResult::incomplete);
+        List<String> unjudged = results.stream()
+                .filter(ConditionResult::incomplete)
+                .map(result -> result.condition().label())
+                .toList();
+        if (narrowable && !unjudged.isEmpty()) {
+            return "Not judged under " + String.join(", ", unjudged) + "; otherwise safe "
+                    + (violated.isEmpty()
+                            ? "under every condition that was tested"
+                            : "unless " + alternatives(violated))
+                    + ".";
+        }
+        boolean complete = passed.contains(Condition.NO_FAULT) && unjudged.isEmpty();
         if (!violated.isEmpty()) {
             return (complete ? "Safe unless " : "Unsafe if ") + alternatives(violated) + ".";
         }

@@ -1,9 +1,11 @@
 package dev.holdfast.lock.tck.internal.report;
 
+import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Renders a {@link Report} as text: the headlines, the verdict by condition, the assumptions and the failures. */
@@ -21,7 +23,11 @@ public final class ConsoleSummary {
         for (Headline line : report.headlines()) {
             out.append("%-20s %s (%s)\n".formatted(line.subject() + ":", line.statusText(), line.detail()));
         }
-        conditions(out, report.byCondition());
+        ConditionVerdict verdict = report.byCondition();
+        out.append('\n').append(verdict.sentence()).append('\n');
+        UsualCause.of(report).forEach(cause -> out.append(cause.line()).append('\n'));
+        conditions(out, verdict);
+        obstacles(out, report, verdict);
         if (report.headers().containsKey("leaseMs")) {
             out.append("\nLease: ")
                     .append(report.header("leaseMs"))
@@ -38,7 +44,6 @@ public final class ConsoleSummary {
     }
 
     private static void conditions(StringBuilder out, ConditionVerdict verdict) {
-        out.append('\n').append(verdict.sentence()).append('\n');
         for (ConditionResult.Status status : ConditionResult.Status.values()) {
             List<Condition> conditions = verdict.with(status);
             StringBuilder line = new StringBuilder("  " + status.label() + ":");
@@ -55,10 +60,28 @@ public final class ConsoleSummary {
         }
     }
 
+    /** Gives the reason for each condition that this machine or setup has prevented. */
+    private static void obstacles(StringBuilder out, Report report, ConditionVerdict verdict) {
+        Set<String> reasons = report.results().values().stream()
+                .filter(result -> result.reason() == SkipReason.NOT_INJECTABLE)
+                .map(CheckResult::detail)
+                .collect(Collectors.toSet());
+        Map<String, String> prevented = new LinkedHashMap<>();
+        for (ConditionResult result : verdict.results()) {
+            if (reasons.contains(result.detail())) {
+                prevented.merge(result.detail(), result.condition().label(), (first, next) -> first + ", " + next);
+            }
+        }
+        out.append(prevented.isEmpty() ? "" : "\nNot testable in this setup:\n");
+        prevented.forEach((reason, conditions) -> out.append("  - " + conditions + ": " + reason + "\n"));
+    }
+
     private static void failures(StringBuilder out, Report report) {
         // Checks that failed with the same message, as after a configuration error, share one entry.
         Map<String, List<Failure>> byMessage = report.failures().stream()
                 .filter(f -> !f.result().isTimeout())
+                // The notes have an adapter's setup problems.
+                .filter(f -> !report.isAdapter() || !f.result().isSetupProblem())
                 .collect(Collectors.groupingBy(f -> f.result().detail(), LinkedHashMap::new, Collectors.toList()));
         int printed = 0;
         for (List<Failure> same : byMessage.values()) {

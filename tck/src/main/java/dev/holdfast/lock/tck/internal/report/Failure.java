@@ -5,9 +5,11 @@ import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.history.Evidence;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /** A failed check with its result, and the conditions of its trials. */
 public record Failure(Check check, CheckResult result, ConditionLog trials) {
@@ -37,6 +39,14 @@ public record Failure(Check check, CheckResult result, ConditionLog trials) {
     /** Returns the condition of the strongest evidence, or else that of the check. */
     public Condition condition() {
         return evidence().map(this::conditionOf).orElse(check.condition());
+    }
+
+    /** Returns the conditions of the trials that did not run to their end, or else all conditions of the check. */
+    Collection<Condition> unfinished() {
+        Set<Condition> all = trials.all().isEmpty() ? Set.of(check.condition()) : trials.all();
+        List<Condition> failed =
+                all.stream().filter(condition -> !trials.allPassed(condition)).toList();
+        return failed.isEmpty() ? all : failed;
     }
 
     /** Names the strongest safety violation under the condition, as in {@code two holders}. */

@@ -64,7 +64,7 @@ final class FailureSection {
         long second = evidence.second().grantedAt() - from;
         add("<p class=\"evidence\">%s</p>\n<div class=\"leases\">\n", evidence);
         for (LeaseRecord lease : leases) {
-            add("<p>%s</p><div class=\"track\">", BugReport.describe(lease));
+            add("<p>%s</p><div class=\"track\">", BugReport.describe(evidence, lease));
             bar("unended", lease.grantedAt() - from, LockEvents.end(lease) - from, span);
             bar("valid", lease.grantedAt() - from, lease.validUntil() - from, span);
             if (evidence.property() == Property.EXCLUSION) {

@@ -5,6 +5,7 @@ import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Condition;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -71,12 +72,20 @@ public record Headline(String subject, Status status, String detail) {
         if (property == Property.TOKEN_ORDER && !report.claimsOrderedTokens()) {
             return new Headline(subject, Status.NOT_TESTED, "ordered fencing tokens are not claimed");
         }
-        Headline line = withoutViolation(
-                report,
-                subject,
-                report.checks().stream()
-                        .filter(check -> check.safetyProperties().contains(property))
-                        .toList());
+        List<Check> checks = report.checks().stream()
+                .filter(check -> check.safetyProperties().contains(property))
+                .toList();
+        Headline line = withoutViolation(report, subject, checks);
+        String unjudged = report.failures().stream()
+                .filter(failure -> checks.contains(failure.check()))
+                .flatMap(failure -> failure.unfinished().stream())
+                .distinct()
+                .sorted()
+                .map(Condition::label)
+                .collect(Collectors.joining(", "));
+        if (!unjudged.isEmpty() && report.byCondition().narrowable()) {
+            line = new Headline(subject, Status.PASSED, line.detail).plus("not judged under ", unjudged);
+        }
         if (line.status != Status.PASSED) {
             return line;
         }
@@ -170,7 +179,7 @@ public record Headline(String subject, Status status, String detail) {
                         + (checks.size() > 1 ? " and " + (checks.size() - 1) + " more" : ""));
     }
 
-    private static String count(int checks) {
+    static String count(int checks) {
         return checks + (checks == 1 ? " check" : " checks");
     }
 

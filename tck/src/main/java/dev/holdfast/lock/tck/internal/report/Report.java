@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -108,6 +109,11 @@ public final class Report {
         List<String> all = new ArrayList<>(notes);
         long timeouts = results.values().stream().filter(CheckResult::isTimeout).count();
         if (isAdapter()) {
+            results.values().stream()
+                    .filter(CheckResult::isSetupProblem)
+                    .collect(Collectors.groupingBy(CheckResult::detail, Collectors.counting()))
+                    .forEach((problem, count) ->
+                            all.add(Headline.count(count.intValue()) + " reached no result, because " + problem + "."));
             if (failures().stream()
                     .anyMatch(f -> f.result().isLivenessFailure() && !f.trials().hadOutage())) {
                 all.add(

@@ -40,9 +40,15 @@ public final class ReportPage {
         String title = report.header("provider") + ", " + report.header("configuration");
         begin(out, title);
         add("<header><p class=\"home\"><a href=\"%s\">Holdfast TCK</a></p><h1>%s</h1>", IndexPage.FILE, title);
-        sentence();
-        headlines();
-        verdict();
+        if (report.verdict() == Verdict.BAD) {
+            verdict();
+            headlines();
+            sentence();
+        } else {
+            sentence();
+            headlines();
+            verdict();
+        }
         add(
                 "<p class=\"about\">%s, %s profile, %s, %s clock</p>",
                 report.header("testClass"),
@@ -84,6 +90,7 @@ public final class ReportPage {
     private void sentence() {
         ConditionVerdict verdict = report.byCondition();
         add("<p class=\"sentence\">%s</p>", verdict.sentence());
+        UsualCause.of(report).forEach(cause -> add("<p>%s</p>", cause.line()));
         List<Condition> untested = verdict.with(ConditionResult.Status.NOT_TESTED);
         if (!untested.isEmpty()) {
             add(

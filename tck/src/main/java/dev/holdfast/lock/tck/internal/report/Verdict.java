@@ -9,7 +9,7 @@ enum Verdict {
     UNTESTED("\u25cb", "No check failed, but some claims were not tested."),
     /** No check failed, but some did not run. */
     PART("\u2013", "Partial run; no check failed."),
-    BAD("\u2718", "The provider failed the TCK.");
+    BAD("\u2718", "The lock failed the TCK.");
 
     private final String symbol;
     private final String words;

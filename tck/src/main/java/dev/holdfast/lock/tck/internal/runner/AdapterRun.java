@@ -6,6 +6,7 @@ import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
+import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,6 +17,8 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /** Schedules the checks of an adapter, which JUnit does for a provider. The caller may itself be a JUnit test. */
@@ -25,6 +28,8 @@ public final class AdapterRun {
 
     /** A lease of this many seconds outlasts the usual timeouts with which a library waits for a silent node. */
     private static final int NODE_FAULT_LEASE_FACTOR = 5;
+
+    private static final int PROGRESS_SECONDS = 20;
 
     private AdapterRun() {}
 
@@ -36,10 +41,13 @@ public final class AdapterRun {
             Path directory,
             Function<MissingHook, SkipReason> skipReason)
             throws InterruptedException {
+        ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
         try (AdapterHarness harness = new TimeLimit("the first use of the adapter", TimeLimit.CLIENTS).call(opener)) {
             TckRun run = new TckRun(
                     name, Catalog.adapter(harness.kind(), harness.isCluster()), false, directory, skipReason);
             Optional.ofNullable(System.getProperty(RepeatCommand.ONLY_PROPERTY)).ifPresent(run::select);
+            var unused =
+                    timer.scheduleWithFixedDelay(() -> printProgress(name, run), 0, PROGRESS_SECONDS, TimeUnit.SECONDS);
             run.open(harness, clock);
             List<Check> longestFirst = run.selected().stream()
                     .sorted(Comparator.comparing(check -> !check.family().equals(Check.Family.Interleaving.name())))
@@ -67,7 +75,19 @@ public final class AdapterRun {
                 throw new InterruptedException(e.getMessage());
             }
             throw new IllegalStateException("the adapter cannot be tested: " + e.getMessage(), e);
+        } finally {
+            timer.shutdownNow();
         }
+    }
+
+    /** Uses standard error, because a caller may print the verdict to standard output for another program. */
+    private static void printProgress(String name, TckRun run) {
+        System.err.println("TCK, %s: %d of %d checks finished, %d failed"
+                .formatted(
+                        name,
+                        run.report().results().size(),
+                        run.selected().size(),
+                        run.report().count(CheckResult.Outcome.FAILED)));
     }
 
     /**
@@ -102,7 +122,7 @@ public final class AdapterRun {
             threads.invokeAll(checks.stream()
                     .<Callable<Check>>map(check -> () -> {
                         CheckContext ctx = run.newContext(check, harness);
-                        if (!harness.kind().isKeptAlive() && !check.appliesTo(harness.kind(), false)) {
+                        if (!harness.hasDeclaredLease() && !check.appliesTo(harness.kind(), false)) {
                             ctx.setLeaseFactor(NODE_FAULT_LEASE_FACTOR);
                         }
                         run.execute(check, ctx, () -> CheckExecution.invoke(check.method(), ctx));

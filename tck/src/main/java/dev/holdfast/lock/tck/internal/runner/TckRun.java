@@ -19,6 +19,7 @@ import dev.holdfast.lock.tck.internal.fixture.RouteBypass;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
+import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.report.BugReport;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Failure;
@@ -285,6 +286,11 @@ public final class TckRun {
         }
         boolean unsafe = !ending.history().violations().isEmpty();
         long millis = (System.nanoTime() - from) / 1_000_000;
+        Optional<String> wrongLease =
+                setupProblems.explain(ctx, ending.history().evidence());
+        if (wrongLease.isPresent()) {
+            throw reportFailure(check, ctx, setupFailure(wrongLease.get(), millis), failure);
+        }
         if (failure == null && mayHaveMissedServers(check, ctx)) {
             String reason = "the lock uses servers that the TCK does not know";
             failure = new SkippedCheck(SkipReason.NOT_INJECTABLE, reason);
@@ -334,16 +340,15 @@ public final class TckRun {
                 check,
                 ctx,
                 setupProblem.isPresent()
-                        ? new CheckResult(
-                                CheckResult.Outcome.FAILED,
-                                null,
-                                setupProblem.get(),
-                                millis,
-                                Set.of(),
-                                new Finding(Finding.Kind.SETUP, List.of(), setupProblem.get()),
-                                ending.history())
+                        ? setupFailure(setupProblem.get(), millis)
                         : FailureAnalysis.result(check, ctx, ending.with(failure), millis),
                 failure);
+    }
+
+    private static CheckResult setupFailure(String problem, long millis) {
+        Finding finding = new Finding(Finding.Kind.SETUP, List.of(), problem);
+        return new CheckResult(
+                CheckResult.Outcome.FAILED, null, problem, millis, Set.of(), finding, CheckHistory.EMPTY);
     }
 
     /** A provider needs no such rule, because it fails the check of G5 if it works without the harness's servers. */

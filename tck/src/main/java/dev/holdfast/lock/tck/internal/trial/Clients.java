@@ -2,7 +2,6 @@ package dev.holdfast.lock.tck.internal.trial;
 
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
-import dev.holdfast.lock.tck.internal.catalog.LockKind;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.time.Duration;
@@ -42,7 +41,7 @@ public final class Clients {
      * then also run with equal leases.
      */
     public static boolean ownerMayDependOnLease(CheckContext ctx) {
-        return ctx.isAdapter() && !ctx.isAdapter(LockKind.WATCHDOG) && !ctx.isAdapter(LockKind.SESSION);
+        return ctx.requestsAdaptersLease();
     }
 
     /** Returns the request for both acquisitions of such a race. Its lease expires soon, but outlasts the probes. */

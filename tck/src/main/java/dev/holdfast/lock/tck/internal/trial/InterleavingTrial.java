@@ -9,6 +9,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
@@ -19,7 +20,10 @@ import dev.holdfast.lock.tck.internal.fixture.Leases;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
+import dev.holdfast.lock.tck.internal.history.Evidence;
+import dev.holdfast.lock.tck.internal.history.LockId;
 import dev.holdfast.lock.tck.internal.report.Event;
+import dev.holdfast.lock.tck.internal.report.UsualCause;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -310,8 +314,30 @@ public final class InterleavingTrial {
             race.run();
             ctx.conditions().trialPassed(name);
         } catch (AssertionError e) {
+            ctx.history().snapshot().of(LockId.of(name)).violations().stream()
+                    .findFirst()
+                    .flatMap(this::usualCause)
+                    .ifPresent(ctx.conditions()::suspect);
             throw new AssertionError(steps + "; then " + e.getMessage(), e);
         }
+    }
+
+    /** Returns the defect that usually lets this trial's delayed request produce the evidence. */
+    private Optional<UsualCause> usualCause(Evidence evidence) {
+        boolean laterRequest = plan.index() > 0;
+        if (plan.fault() != null) {
+            return Optional.empty();
+        }
+        if (plan.operation() == SweptOperation.ACQUIRE && evidence.property() == Property.TOKEN_ORDER) {
+            return laterRequest ? Optional.of(UsualCause.SEPARATE_TOKEN) : Optional.empty();
+        }
+        if (plan.operation() != SweptOperation.RELEASE || evidence.property() != Property.EXCLUSION) {
+            return Optional.empty();
+        }
+        if (plan.rival().isSameCaller()) {
+            return laterRequest ? Optional.empty() : Optional.of(UsualCause.SHARED_OWNER);
+        }
+        return Optional.of(laterRequest ? UsualCause.SEPARATE_DELETE : UsualCause.NO_OWNER_CHECK);
     }
 
     private boolean tryAcquire(LockRequest request) throws InterruptedException {
@@ -381,6 +407,10 @@ public final class InterleavingTrial {
         } else {
             String twoHolders = rival + " holds it, so there are two holders: " + second;
             deliverOneByOne(twoHolders);
+            if (ctx.hasConstantLease()) {
+                witness.assertBusy(ctx.request(name), twoHolders);
+                LeaseProbe.assertProbedInTime(ctx, second);
+            }
             watch(second);
             witness.assertBusy(modes.holder(ctx.request(name)), twoHolders);
             long from = ctx.now();
@@ -436,8 +466,8 @@ public final class InterleavingTrial {
             ctx.sleep(SETTLE);
             LeaseProbe.assertExcludes(ctx, modes, second.get(), witness, "the late request has freed the lock");
             // A short lease that has ended before the probe shows nothing.
-            sameCallerWasProbed =
-                    plan.rival() == Rival.SAME_CALLER || second.get().isHeld();
+            sameCallerWasProbed = (plan.rival() == Rival.SAME_CALLER && !ctx.hasConstantLease())
+                    || second.get().isHeld();
             ctx.sleep(shortenedLeaseLimit());
             LeaseProbe.assertExcludes(ctx, modes, second.get(), witness, "the late request has shortened the lease");
         }

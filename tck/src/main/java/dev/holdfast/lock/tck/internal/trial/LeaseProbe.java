@@ -54,6 +54,24 @@ public final class LeaseProbe {
         }
     }
 
+    /** Replaces a constant lease with a new one, so that it outlasts the next probe. Returns any other lease unchanged. */
+    static Lease restartIfConstant(CheckContext ctx, TestClient holder, Lease held) throws InterruptedException {
+        if (!ctx.hasConstantLease()) {
+            return held;
+        }
+        holder.release(held);
+        return holder.assertAcquiresAfterRecovery(held.name(), "it has just released it");
+    }
+
+    /** Keeps a trial from passing if its constant lease has ended before the probe. */
+    static void assertProbedInTime(CheckContext ctx, Lease held) {
+        if (ctx.hasConstantLease() && !held.isHeld()) {
+            throw Violation.timeout(
+                    "the lease of %s ended before the TCK could probe it; configure and declare a longer one",
+                    held.name());
+        }
+    }
+
     /** Repeats {@link #assertExcludes}, more often toward the end of a lease that is no longer renewed. */
     public static void assertExcludesUntilItEnds(CheckContext ctx, Lease held, TestClient rival, String fault)
             throws InterruptedException {

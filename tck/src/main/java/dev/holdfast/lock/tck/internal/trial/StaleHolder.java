@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.Leases;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.report.UsualCause;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
 import java.time.Duration;
@@ -53,13 +54,17 @@ public final class StaleHolder {
     }
 
     /** Checks that a release after the end of the lease spares the next holder. */
-    public void release(Next next, TestClient witness) throws InterruptedException {
+    public void release(Next next, TestClient witness) throws Exception {
         Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
         if (held.isPresent()) {
             beginStaleCall(ctx, name, Condition.STALE_UNLOCK);
             assertEquals(client + "'s release of its lost lease", ReleaseOutcome.NOT_HELD, client.release(stale));
-            assertKept(held.get(), next, witness, client + " has released its lost lease");
+            String cause = client + " has released its lost lease";
+            ctx.testFor(
+                    next == Next.RIVAL ? UsualCause.NO_OWNER_CHECK : UsualCause.SHARED_OWNER,
+                    () -> LeaseProbe.assertExcludes(ctx, held.get(), witness, cause));
+            assertKept(held.get(), next, witness, cause);
             ctx.conditions().trialPassed(name);
         }
     }
@@ -120,11 +125,13 @@ public final class StaleHolder {
         ctx.log("P has released its lost lease of " + name);
         boolean granted =
                 witness.tryAcquireOrFail(ctx.requestWithDefaultLease(name)).isPresent();
-        assertTrue(
-                !granted || !next.state(name).equals("HELD"),
-                "%s was granted %s while Q holds it, after the process P had released its lost lease",
-                witness,
-                name);
+        ctx.testFor(
+                UsualCause.SHARED_OWNER,
+                () -> assertTrue(
+                        !granted || !next.state(name).equals("HELD"),
+                        "%s was granted %s while Q holds it, after the process P had released its lost lease",
+                        witness,
+                        name));
         next.release(name);
         ctx.conditions().trialPassed(name);
     }
@@ -164,6 +171,9 @@ public final class StaleHolder {
             rival.release(second);
         }
         client.heal();
+        if (next == Next.RIVAL) {
+            second = LeaseProbe.restartIfConstant(ctx, rival, second);
+        }
         try {
             return switch (next) {
                 case RIVAL -> Optional.of(second);
@@ -180,6 +190,7 @@ public final class StaleHolder {
     /** Probes again when the lock would have expired, had the stale holder set its own lease on it. */
     private void assertKept(Lease held, Next next, TestClient witness, String cause) throws InterruptedException {
         LeaseProbe.assertExcludes(ctx, held, witness, cause);
+        LeaseProbe.assertProbedInTime(ctx, held);
         ctx.sleep(ctx.lease().plus(CheckContext.SLACK));
         LeaseProbe.assertExcludes(ctx, held, witness, cause);
         // The stale holder's client may lose a new lease too, because its session has ended in the partition.

@@ -145,6 +145,50 @@ class ConditionVerdictTest {
         assertThat(report.byCondition().sentence()).startsWith("No verdict");
     }
 
+    private void becomeAdapter() {
+        report.headers().remove("providerClass");
+        report.setAdapter("a.B");
+    }
+
+    @Test
+    void anUnfinishedCheckNarrowsTheVerdictOnAnAdapterThatPassedTheBasics() {
+        becomeAdapter();
+        CheckResult late = new CheckResult(Outcome.FAILED, null, "late", 1, Set.of(Property.PROGRESS));
+        report.add(SWEEP, late);
+        assertThat(ConsoleSummary.of(report))
+                .containsPattern("^Mutual exclusion: +passed .*not judged under delayed request")
+                .contains("Not judged under delayed request; otherwise safe under every condition that was tested.");
+        assertThat(report.verdict()).isEqualTo(Verdict.BAD);
+
+        report.add(Reports.check("L9_lateReleaseOfAnExpiredHoldChecksTheOwner"), late);
+        assertThat(ConsoleSummary.of(report)).contains("Mutual exclusion:    not tested", "No verdict");
+    }
+
+    @Test
+    void aCauseNeedsACompleteRunThatIsSafeWithoutFaults() {
+        becomeAdapter();
+        sweepTwoLocks(true);
+        report.conditions(SWEEP).suspect(UsualCause.SEPARATE_DELETE);
+        assertThat(ReportPage.of(report))
+                .containsSubsequence("The lock failed the TCK", "FAILED", "Safe unless", "Usual cause");
+
+        for (CheckResult other : List.of(new CheckResult(Outcome.MISSING, null, "", 0), Reports.twoHolders("plain"))) {
+            report.add(Reports.check("E1_secondClientIsRefused"), other);
+            assertThat(ConsoleSummary.of(report)).doesNotContain("Usual cause");
+        }
+    }
+
+    @Test
+    void theConsoleSaysWhyTheMachinePreventsACondition() {
+        skip(Condition.CLIENT_CLOCK);
+        Catalog.checks().stream()
+                .filter(check -> check.condition() == Condition.POWER_LOSS)
+                .forEach(check -> report.add(
+                        check, new CheckResult(Outcome.SKIPPED, SkipReason.NOT_INJECTABLE, "it needs root", 0)));
+
+        assertThat(ConsoleSummary.of(report)).contains("in this setup:\n  - power loss: it needs root\n");
+    }
+
     @Test
     void anAdapterReportsTheSafetyProfile() {
         report.setAdapter("a.B");
@@ -153,8 +197,7 @@ class ConditionVerdictTest {
 
     @Test
     void anAdapterPassesAServerFaultOnlyIfALeaseWasExposedToIt() {
-        report.headers().remove("providerClass");
-        report.setAdapter("a.B");
+        becomeAdapter();
         for (boolean observed : List.of(true, false)) {
             report.add(new MatrixCell(
                     Property.EXCLUSION, Fault.SERVER_RESTART, false, Evidence.WITNESSED, List.of(), "", observed));
