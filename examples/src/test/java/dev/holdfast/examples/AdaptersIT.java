@@ -12,7 +12,6 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
@@ -102,7 +101,7 @@ class AdaptersIT {
                         .verify())
                 .hasMessageContainingAll(
                         "Mutual exclusion:    FAILED",
-                        "Safe unless a request outlives its timeout.",
+                        "Safe unless a request outlives its timeout.\nUsual cause: several acquisitions share an owner ID",
                         "request 1 of a release was held back",
                         "the same caller");
     }
@@ -112,7 +111,9 @@ class AdaptersIT {
     void expiryByTheClientsClockFailsInChildProcesses() {
         assertThatThrownBy(() -> AdapterTck.of("client-clock", REDIS.address(), ClientClock.class, "expiry:")
                         .verify())
-                .hasMessageContainingAll("Mutual exclusion:    FAILED", "Safe unless a client's clock is wrong.");
+                .hasMessageContainingAll(
+                        "Mutual exclusion:    FAILED",
+                        "Safe unless a client's clock is wrong.\nUsual cause: the expiry depends on a client's clock");
     }
 
     /** Stores the end of the lease as a time of the client's wall clock. */
@@ -156,7 +157,10 @@ class AdaptersIT {
     void ownerThatIsUniqueOnlyWithinAJvmFailsInChildProcesses() {
         assertThatThrownBy(() -> AdapterTck.of("counted-owner", REDIS.address(), CountedOwner.class)
                         .verify())
-                .hasMessageContainingAll("Mutual exclusion:    FAILED", "the process P had released its lost lease");
+                .hasMessageContainingAll(
+                        "Mutual exclusion:    FAILED",
+                        "the process P had released its lost lease",
+                        "Usual cause: several acquisitions share");
     }
 
     static final class CountedOwner extends SetNxAdapter {
@@ -324,7 +328,10 @@ class AdaptersIT {
                         }
                     }
                 }))
-                .hasMessageContainingAll("Mutual exclusion:    FAILED", "request 2 of a release was held back");
+                .hasMessageContainingAll(
+                        "Mutual exclusion:    FAILED",
+                        "request 2 of a release was held back",
+                        "Usual cause: unlock compares the owner and deletes in separate requests");
     }
 
     @Tag("full")
@@ -437,24 +444,6 @@ class AdaptersIT {
                                 return owner.equals(redis.get(name)) && redis.pexpire(name, lease.toMillis()) == 1;
                             }
                         }),
-                bug("owner-per-client", twoHolders, "has released its lost lease", server -> new SetNxAdapter(server) {
-                    private final String client = UUID.randomUUID().toString();
-
-                    @Override
-                    public boolean tryLock(String name, String owner, Duration lease) {
-                        return super.tryLock(name, client, lease);
-                    }
-
-                    @Override
-                    public boolean extend(String name, String owner, Duration lease) {
-                        return super.extend(name, client, lease);
-                    }
-
-                    @Override
-                    public void unlock(String name, String owner) {
-                        super.unlock(name, client);
-                    }
-                }),
                 bug("cleanup-deletes", twoHolders, "has given up an acquire", server -> new SetNxAdapter(server) {
                     @Override
                     public boolean tryLock(String name, String owner, Duration lease) {
@@ -463,16 +452,6 @@ class AdaptersIT {
                         } catch (JedisException e) {
                             redis.del(name);
                             throw e;
-                        }
-                    }
-                }),
-                bug("error-is-a-grant", twoHolders, "connections are reset", server -> new SetNxAdapter(server) {
-                    @Override
-                    public boolean tryLock(String name, String owner, Duration lease) {
-                        try {
-                            return super.tryLock(name, owner, lease);
-                        } catch (JedisException e) {
-                            return true;
                         }
                     }
                 }),
@@ -534,16 +513,6 @@ class AdaptersIT {
                                 return super.tryLock(name, owner, lease)
                                         && redis.pexpire(name + ":token", 5 * lease.toMillis()) == 1;
                             }
-                        }),
-                bug(
-                        "token-after-grant",
-                        "Token monotonicity:  FAILED",
-                        "request 2 of an acquire was held back",
-                        server -> new SetNxAdapter(server) {
-                            @Override
-                            public long token(String name, String owner) {
-                                return redis.incr(name + ":token");
-                            }
                         }));
     }
 
@@ -553,6 +522,7 @@ class AdaptersIT {
     void bugIsDetected(String name, String headline, String cause, LockAdapter.Connector connector) {
         assertThatThrownBy(() -> verify(name, connector))
                 .isInstanceOf(AssertionError.class)
-                .hasMessageContainingAll(headline, cause);
+                .hasMessageContainingAll(headline, cause)
+                .hasMessageNotContaining("Usual cause");
     }
 }

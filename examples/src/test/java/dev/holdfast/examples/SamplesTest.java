@@ -53,6 +53,10 @@ class SamplesTest {
             import org.springframework.beans.factory.annotation.Autowired;
             import org.springframework.context.annotation.Bean;
             import org.springframework.data.jpa.repository.*;
+            import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+            import org.springframework.data.redis.connection.lettuce.*;
+            import org.springframework.data.redis.core.StringRedisTemplate;
+            import org.springframework.data.redis.core.script.RedisScript;
             import org.springframework.http.HttpStatus;
             import org.springframework.jdbc.core.JdbcTemplate;
             import org.springframework.scheduling.annotation.Scheduled;
@@ -66,6 +70,7 @@ class SamplesTest {
             import io.etcd.jetcd.Client;
             import io.micrometer.core.instrument.Tags;
             import io.micrometer.observation.*;
+            import java.net.InetSocketAddress;
             import java.sql.Connection;
             import java.sql.SQLException;
             import java.time.Duration;

@@ -8,9 +8,11 @@ import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
@@ -47,20 +49,29 @@ class SessionAdapterIT {
     @ValueSource(ints = {3, 8})
     void curatorPasses(int seconds) throws Exception {
         Duration session = Duration.ofSeconds(seconds);
-        assertThat(AdapterTck.of("curator-" + seconds, ZOOKEEPER.address(), at -> new CuratorAdapter(at, session))
+        assertThat(AdapterTck.of(
+                                "curator-" + seconds,
+                                ZOOKEEPER.address(),
+                                at -> new CuratorAdapter(List.of(at), session))
                         .session(session)
                         .verify())
                 .startsWith("Mutual exclusion:    passed");
     }
 
-    private static final class CuratorAdapter implements LockAdapter {
+    static String connectString(List<InetSocketAddress> servers) {
+        return servers.stream()
+                .map(server -> server.getHostString() + ":" + server.getPort())
+                .collect(Collectors.joining(","));
+    }
+
+    static class CuratorAdapter implements LockAdapter {
         private final CuratorFramework curator;
         private final Map<String, InterProcessMutex> held = new ConcurrentHashMap<>();
 
-        CuratorAdapter(InetSocketAddress server, Duration session) {
+        CuratorAdapter(List<InetSocketAddress> servers, Duration session) {
             int millis = (int) session.toMillis();
             curator = CuratorFrameworkFactory.builder()
-                    .connectString(server.getHostString() + ":" + server.getPort())
+                    .connectString(connectString(servers))
                     .sessionTimeoutMs(millis)
                     .connectionTimeoutMs(millis)
                     .retryPolicy(new RetryNTimes(3, 100))
