@@ -132,6 +132,83 @@ class PollingBackendTest extends VirtualTimeTestBase {
         });
     }
 
+    /** Returns how long the client waits for a lock that another holder frees after the given time. */
+    private Duration waitFor(LockClient client, Duration hold) throws InterruptedException {
+        long from = time.nanoTime();
+        owners.put("x", "another");
+        time.schedule(() -> owners.remove("x"), from + hold.toNanos());
+        client.acquire(X).close();
+        return since(from);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 10", "20, 30", "100, 125", "200, 250", "900, 1000"})
+    void aPauseIsAtMostAQuarterOfTheWaitSoFar(int holdMillis, int limitMillis) throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                for (int i = 0; i < 20; i++) {
+                    assertThat(waitFor(client, ms(holdMillis))).isBetween(ms(5), ms(limitMillis));
+                    time.sleep(ms(200));
+                }
+            }
+        });
+    }
+
+    @Test
+    void pausesKeepTheirFullLengthForTwoSecondsAfterALongWait() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                waitFor(client, ms(700));
+                time.sleep(ms(1800));
+                assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
+                time.sleep(ms(200));
+                assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
+            }
+        });
+    }
+
+    @Test
+    void repeatedShortWaitsCountAsOneLongWait() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                owners.put("x", "another");
+                for (int i = 0; i < 3; i++) {
+                    takes.set(0);
+                    assertThat(client.tryAcquire(X.waitUpTo(ms(300)))).isEmpty();
+                }
+                assertThat(takes).hasValueLessThanOrEqualTo(1 + 300 / 50);
+            }
+        });
+    }
+
+    @Test
+    void aFollowerNeverPollsQuickly() throws Exception {
+        timed(() -> {
+            owners.put("x", "the leader");
+            try (LockClient client = openPolled(ms(100));
+                    Election election = client.elect(X, lease -> {})) {
+                time.sleep(ms(400));
+                assertThat(election.leadership()).isEmpty();
+                assertThat(takes).hasValueBetween(4, 1 + 400 / 50);
+            }
+        });
+    }
+
+    @Test
+    void aClientThatWaitsForHundredsOfNamesKeepsTheFullPauses() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                for (int i = 0; i < 200; i++) {
+                    owners.put("n" + i, "another");
+                    var unused = client.acquireAsync(LockRequest.of("n" + i).waitForever());
+                }
+                time.sleep(ms(49));
+                // The first names get one quick poll each.
+                assertThat(takes).hasValueBetween(200, 232);
+            }
+        });
+    }
+
     @Test
     void theFirstRequestOfAResentAcquireIsUndoneIfItArrivesLate() throws Exception {
         timed(() -> {

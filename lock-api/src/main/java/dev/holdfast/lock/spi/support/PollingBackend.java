@@ -61,7 +61,7 @@ public abstract class PollingBackend implements LockBackend {
      * Creates a backend. The driver's pool needs more connections than twice {@code threads}, or renewals can wait behind
      * acquires.
      *
-     * @param pollInterval the longest pause between a client's requests for a busy lock
+     * @param pollInterval the longest pause between a client's requests for a busy lock; the first pauses are shorter
      * @param threads the maximum number of concurrent acquires, and also of concurrent releases
      */
     protected PollingBackend(TimeSource time, Duration pollInterval, int threads) {

@@ -34,6 +34,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.ReleaseSignals;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.PollingBackend;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
@@ -402,6 +403,9 @@ public final class AcquireOperation extends Repairable implements Operation {
 
     private State acceptOrReplace(AcquireResult.Granted grant) {
         attempt.recordRequest(grant.confirmedAt());
+        if (context.backend() instanceof PollingBackend) {
+            context.client().quickPolls().recordGrant(attempt.name());
+        }
         long now = time.nanoTime();
         LeaseValidity validity =
                 new LeaseValidity(context.backend(), caller.request(), attempt.lease(), grant.confirmedAt(), now);
@@ -436,6 +440,9 @@ public final class AcquireOperation extends Repairable implements Operation {
         if (result instanceof AcquireResult.Busy busy) {
             delay = Math.min(Durations.nanos(busy.retryAfter()), RetryPolicy.MAX_SIGNAL_WAIT);
             context.gaps().recordRetryDelay(delay);
+            if (context.backend() instanceof PollingBackend polling) {
+                delay = context.client().quickPolls().pause(attempt.name(), delay, polling.pollInterval(), now);
+            }
             if (context.backend() instanceof ReleaseSignals signals
                     && !table.isClosed()
                     && subscription.beginSubscribing()) {

@@ -86,6 +86,7 @@ public final class Campaign {
             interrupter.begin();
             // Either stop() sees this round, or this round sees the stop.
             if (!stopped.isDone()) {
+                engine.client().quickPolls().expectLongWait(request.name(), time.nanoTime());
                 lease = engine.acquireForBody(request);
                 lead(lease, interrupter);
             }

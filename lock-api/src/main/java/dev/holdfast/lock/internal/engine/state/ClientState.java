@@ -15,7 +15,8 @@ public record ClientState(
         BackgroundLog log,
         AcquireLimiter limiter,
         ViewHolds views,
-        AsyncPools pools) {
+        AsyncPools pools,
+        QuickPolls quickPolls) {
     public static ClientState create(TimeSource time) {
         MaintenanceLoop loop = new MaintenanceLoop(time);
         BackgroundLog log = new BackgroundLog(time, loop);
@@ -25,6 +26,13 @@ public record ClientState(
         loop.add(limiter);
         loop.add(views);
         return new ClientState(
-                new LockTable(), new ListenerRegistry(time), loop, log, limiter, views, new AsyncPools(time));
+                new LockTable(),
+                new ListenerRegistry(time),
+                loop,
+                log,
+                limiter,
+                views,
+                new AsyncPools(time),
+                new QuickPolls());
     }
 }
