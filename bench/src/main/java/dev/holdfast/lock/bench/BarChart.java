@@ -10,8 +10,11 @@ import java.util.Optional;
  * visible as a win of the same factor. All columns have the same scale.
  */
 final class BarChart {
-    /** One library on one backend, with a ratio for each column. The ratio of a noisy measurement is absent. */
-    record Row(String backend, String library, List<Optional<Series>> ratios) {}
+    /** One library on one backend, with a cell for each column. */
+    record Row(String backend, String library, List<Cell> cells) {}
+
+    /** A ratio, or the reason why there is none. */
+    record Cell(Optional<Series> ratio, String reason) {}
 
     /** A difference below this factor can reverse in another run. */
     private static final double NOISE = 1.15;
@@ -84,7 +87,7 @@ final class BarChart {
                 "note",
                 MARGIN,
                 chart.bottom + 62,
-                "Each free lock has a new name. Spring Integration on SQL polls a busy lock every 100 ms; so do the callers of ShedLock, which cannot wait.");
+                "Each free lock has a new name. Spring Integration on SQL polls a busy lock every 100 ms. MySQL table is Holdfast with lease-table=true.");
         chart.text("note", MARGIN, chart.bottom + 80, machine);
         return String.format(Locale.ROOT, """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" role="img" aria-label="%3$s">
@@ -117,12 +120,12 @@ final class BarChart {
             text("heading", MARGIN, middle + 4, row.backend);
         }
         text("library", LIBRARY_LEFT, middle + 4, row.library);
-        for (int column = 0; column < row.ratios.size(); column++) {
-            Optional<Series> ratio = row.ratios.get(column);
-            if (ratio.isPresent()) {
-                bar(column, ratio.get(), middle);
+        for (int column = 0; column < row.cells.size(); column++) {
+            Cell cell = row.cells.get(column);
+            if (cell.ratio.isPresent()) {
+                bar(column, cell.ratio.get(), middle);
             } else {
-                text("note", x(column, NOISE) + 4, middle + 4, Results.TOO_NOISY);
+                text("note", x(column, NOISE) + 4, middle + 4, cell.reason);
             }
         }
     }

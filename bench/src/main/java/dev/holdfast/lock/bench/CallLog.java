@@ -29,13 +29,18 @@ final class CallLog {
                 .filter(call -> call.grantNanos - fromNanos >= 0 && call.arrivalNanos - toNanos < 0)
                 .toList();
         return Map.of(
-                Metric.CALL_P50, millis(50, waited.stream().map(call -> call.releasedNanos - call.arrivalNanos)),
-                Metric.WAIT_P50, millis(50, waited.stream().map(Call::waitNanos)),
-                Metric.WAIT_P99, millis(99, waited.stream().map(Call::waitNanos)),
+                Metric.CALL_P50,
+                millis(50, waited.stream().map(call -> call.releasedNanos - call.arrivalNanos)),
+                Metric.WAIT_MEAN,
+                waited.stream().mapToLong(Call::waitNanos).average().orElse(Double.NaN) / 1e6,
+                Metric.WAIT_P50,
+                millis(50, waited.stream().map(Call::waitNanos)),
+                Metric.WAIT_P99,
+                millis(99, waited.stream().map(Call::waitNanos)),
                 Metric.WRITER_P99,
-                        millis(99, waited.stream().filter(call -> !call.reader).map(Call::waitNanos)),
+                millis(99, waited.stream().filter(call -> !call.reader).map(Call::waitNanos)),
                 Metric.READER_P99,
-                        millis(99, waited.stream().filter(Call::reader).map(Call::waitNanos)));
+                millis(99, waited.stream().filter(Call::reader).map(Call::waitNanos)));
     }
 
     /** Rounds the rank up, so that the 99th percentile of fewer than 100 values is the largest. */

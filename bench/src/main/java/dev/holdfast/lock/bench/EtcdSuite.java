@@ -78,7 +78,7 @@ final class EtcdSuite implements Suite {
 
     @Override
     public List<Library> libraries() {
-        return List.of(new Library("etcd", "jetcd", "jetcd-core", JETCD));
+        return List.of(new Library("etcd", "jetcd", "jetcd-core", JETCD, holdfast()));
     }
 
     @Override

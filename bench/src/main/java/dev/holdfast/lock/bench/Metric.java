@@ -7,6 +7,7 @@ enum Metric {
     PERMITS_IN_USE("permits in use"),
     /** The time from the start of the acquire to the end of the release. */
     CALL_P50("acquire and release p50 ms"),
+    WAIT_MEAN("mean wait ms"),
     WAIT_P50("wait p50 ms"),
     WAIT_P99("wait p99 ms"),
     WRITER_P99("writer p99 ms"),

@@ -43,7 +43,7 @@ final class MongoDbSuite implements Suite {
 
     @Override
     public List<Library> libraries() {
-        return List.of(new Library("MongoDB", "ShedLock", "shedlock-provider-mongo", SHEDLOCK));
+        return List.of(new Library("MongoDB", "ShedLock", "shedlock-provider-mongo", SHEDLOCK, holdfast()));
     }
 
     @Override

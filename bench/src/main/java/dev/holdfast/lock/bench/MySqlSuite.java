@@ -19,6 +19,8 @@ import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 /** Compares Holdfast with a minimal token lock, bare named locks, Spring Integration and ShedLock on one MySQL server. */
 final class MySqlSuite implements Suite {
     private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of());
+    private static final Peer LEASE_TABLE =
+            Peer.holdfast("Holdfast, `lease-table=true`", Map.of("lease-table", "true"));
     private static final Peer WITHOUT_TOKENS = Peer.holdfast("Holdfast, `fencing=none`", Map.of("fencing", "none"));
 
     private static final Peer GET_LOCK = new Peer(
@@ -74,8 +76,10 @@ final class MySqlSuite implements Suite {
     @Override
     public List<Library> libraries() {
         return List.of(
-                new Library("MySQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK),
-                new Library("MySQL", "Spring Integration", "spring-integration-jdbc", SPRING));
+                new Library("MySQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK, holdfast()),
+                new Library("MySQL", "Spring Integration", "spring-integration-jdbc", SPRING, holdfast()),
+                new Library("MySQL table", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK, LEASE_TABLE),
+                new Library("MySQL table", "Spring Integration", "spring-integration-jdbc", SPRING, LEASE_TABLE));
     }
 
     @Override

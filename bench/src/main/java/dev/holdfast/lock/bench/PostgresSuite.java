@@ -73,8 +73,8 @@ final class PostgresSuite implements Suite {
     @Override
     public List<Library> libraries() {
         return List.of(
-                new Library("PostgreSQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK),
-                new Library("PostgreSQL", "Spring Integration", "spring-integration-jdbc", SPRING));
+                new Library("PostgreSQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK, holdfast()),
+                new Library("PostgreSQL", "Spring Integration", "spring-integration-jdbc", SPRING, holdfast()));
     }
 
     @Override

@@ -110,9 +110,9 @@ final class RedisSuite implements Suite {
     @Override
     public List<Library> libraries() {
         return List.of(
-                new Library("Redis", "Redisson", "redisson", REDISSON),
-                new Library("Redis", "ShedLock", "shedlock-provider-redis-spring", SHEDLOCK),
-                new Library("Redis", "Spring Integration", "spring-integration-redis", SPRING));
+                new Library("Redis", "Redisson", "redisson", REDISSON, holdfast()),
+                new Library("Redis", "ShedLock", "shedlock-provider-redis-spring", SHEDLOCK, holdfast()),
+                new Library("Redis", "Spring Integration", "spring-integration-redis", SPRING, holdfast()));
     }
 
     @Override

@@ -61,10 +61,13 @@ final class Report {
     static List<BarChart.Row> chartRows(Results results, Suite suite, List<Workload> columns) {
         List<BarChart.Row> rows = new ArrayList<>();
         for (Library library : suite.libraries()) {
-            List<Optional<Series>> ratios = columns.stream()
-                    .map(workload -> results.speedUp(suite.holdfast(), library.peer(), workload))
+            List<BarChart.Cell> cells = columns.stream()
+                    .map(workload -> library.supports(workload)
+                            ? new BarChart.Cell(
+                                    results.speedUp(library.holdfast(), library.peer(), workload), Results.TOO_NOISY)
+                            : new BarChart.Cell(Optional.empty(), "cannot wait"))
                     .toList();
-            rows.add(new BarChart.Row(library.backend(), library.title(), ratios));
+            rows.add(new BarChart.Row(library.backend(), library.title(), cells));
         }
         return rows;
     }

@@ -62,15 +62,25 @@ interface Suite {
             case GROUP -> groupLocks();
             case PERMITS -> semaphores();
             case READS -> readWriteLocks();
-            case BUSY, SINGLE -> libraries().stream().map(Library::peer).toList();
+            case BUSY, SINGLE -> charted(workload).toList();
             case FEW, REQUEST, KEYS, PODS ->
-                Stream.concat(libraries().stream().map(Library::peer), others(workload).stream())
-                        .toList();
+                Stream.concat(charted(workload), others(workload).stream()).toList();
         };
         // These two workloads support a conclusion even without a rival.
         return rivals.isEmpty() && workload != Workload.FEW && workload != Workload.PERMITS
                 ? List.of()
-                : Stream.concat(Stream.of(holdfast()), rivals.stream()).toList();
+                : Stream.concat(Stream.of(holdfast()), rivals.stream())
+                        .distinct()
+                        .toList();
+    }
+
+    /** Returns the configurations of Holdfast in the chart, and then the libraries that support the workload. */
+    private Stream<Peer> charted(Workload workload) {
+        return Stream.concat(
+                libraries().stream().map(Library::holdfast),
+                libraries().stream()
+                        .filter(library -> library.supports(workload))
+                        .map(Library::peer));
     }
 
     static List<Suite> all() {

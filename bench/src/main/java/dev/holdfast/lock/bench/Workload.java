@@ -103,7 +103,7 @@ enum Workload {
     List<Metric> metrics() {
         return switch (this) {
             case REQUEST, SINGLE -> List.of(Metric.CALL_P50, Metric.WAIT_P50);
-            case BUSY -> List.of(Metric.WAIT_P99, Metric.WAIT_P50, Metric.THROUGHPUT);
+            case BUSY -> List.of(Metric.WAIT_P99, Metric.WAIT_P50, Metric.WAIT_MEAN, Metric.THROUGHPUT);
             case PODS -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99, Metric.FAIRNESS);
             case PERMITS -> List.of(Metric.PERMITS_IN_USE, Metric.WAIT_P99, Metric.FAIRNESS);
             case READS -> List.of(Metric.THROUGHPUT, Metric.WRITER_P99, Metric.READER_P99);

@@ -79,7 +79,7 @@ final class ZooKeeperSuite implements Suite {
 
     @Override
     public List<Library> libraries() {
-        return List.of(new Library("ZooKeeper", "Curator", "curator-recipes", CURATOR));
+        return List.of(new Library("ZooKeeper", "Curator", "curator-recipes", CURATOR, holdfast()));
     }
 
     @Override

@@ -25,8 +25,10 @@ class ReportTest {
             results.add(peer, Workload.BUSY, Map.of(Metric.WAIT_P99, peer.isHoldfast() ? 10.0 : 30.0));
         }
         assertThat(Report.chartRows(results, suite, List.of(Workload.FEW, Workload.BUSY)))
-                .extracting(BarChart.Row::ratios)
-                .containsExactly(ratios(Series.of(0.8), Series.of(3)), ratios(Series.of(2), Series.of(3)));
+                .extracting(BarChart.Row::cells)
+                .containsExactly(
+                        List.of(cell(Optional.of(Series.of(0.8))), new BarChart.Cell(Optional.empty(), "cannot wait")),
+                        ratios(Series.of(2), Series.of(3)));
     }
 
     @Test
@@ -40,8 +42,8 @@ class ReportTest {
         }
         List<BarChart.Row> rows = Report.chartRows(results, suite, List.of(Workload.FEW));
         assertThat(rows)
-                .extracting(BarChart.Row::ratios)
-                .containsExactly(List.of(Optional.empty()), ratios(Series.of(1, 1)));
+                .extracting(BarChart.Row::cells)
+                .containsExactly(List.of(cell(Optional.empty())), ratios(Series.of(1, 1)));
         assertThat(BarChart.svg("ratios", List.of("free"), rows, "")).containsOnlyOnce(">too noisy to measure<");
     }
 
@@ -63,8 +65,12 @@ class ReportTest {
         return BarChart.svg("ratios", List.of("free", "contended"), List.of(row), "");
     }
 
-    private static List<Optional<Series>> ratios(Series... columns) {
-        return Stream.of(columns).map(Optional::of).toList();
+    private static BarChart.Cell cell(Optional<Series> ratio) {
+        return new BarChart.Cell(ratio, Results.TOO_NOISY);
+    }
+
+    private static List<BarChart.Cell> ratios(Series... columns) {
+        return Stream.of(columns).map(Optional::of).map(ReportTest::cell).toList();
     }
 
     @Test
@@ -72,7 +78,9 @@ class ReportTest {
         for (Suite suite : Suite.all()) {
             for (Library library : suite.libraries()) {
                 assertThat(Workload.CHARTED)
-                        .allMatch(workload -> suite.peers(workload).contains(library.peer()));
+                        .allMatch(workload ->
+                                suite.peers(workload).contains(library.peer()) == library.supports(workload))
+                        .allMatch(workload -> suite.peers(workload).contains(library.holdfast()));
                 assertThat(library.title()).matches(library.name() + " [0-9.]+");
             }
         }
