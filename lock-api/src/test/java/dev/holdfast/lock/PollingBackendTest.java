@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -27,6 +28,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
     private final Map<String, String> owners = new ConcurrentHashMap<>();
     private final AtomicInteger responsesToLose = new AtomicInteger();
     private final AtomicInteger takes = new AtomicInteger();
+    private final List<Long> takeTimes = new CopyOnWriteArrayList<>();
     private volatile Duration latency = Duration.ZERO;
 
     private LockClient openPolled(Duration interval) {
@@ -64,6 +66,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
         @Override
         protected OptionalLong take(String name, String owner, Duration lease, Duration timeout) throws Exception {
             takes.incrementAndGet();
+            takeTimes.add(time.nanoTime());
             return respond(owner.equals(owners.computeIfAbsent(name, free -> owner)))
                     ? OptionalLong.of(0)
                     : OptionalLong.empty();
@@ -141,13 +144,18 @@ class PollingBackendTest extends VirtualTimeTestBase {
         return since(from);
     }
 
-    @ParameterizedTest
-    @CsvSource({"1, 10", "20, 30", "100, 125", "200, 250", "900, 1000"})
-    void aPauseIsAtMostAQuarterOfTheWaitSoFar(int holdMillis, int limitMillis) throws Exception {
+    @Test
+    void pausesGrowWithTheWaitFromATenthOfTheIntervalToAllOfIt() throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
-                for (int i = 0; i < 20; i++) {
-                    assertThat(waitFor(client, ms(holdMillis))).isBetween(ms(5), ms(limitMillis));
+                for (int round = 0; round < 40; round++) {
+                    takeTimes.clear();
+                    waitFor(client, ms(490));
+                    for (int i = 1; i < takeTimes.size(); i++) {
+                        long waited = takeTimes.get(i - 1) - takeTimes.get(0);
+                        long limit = Math.max(ms(10).toNanos(), Math.min(ms(100).toNanos(), waited / 4));
+                        assertThat(takeTimes.get(i) - takeTimes.get(i - 1)).isBetween(limit / 2 - 1, limit);
+                    }
                     time.sleep(ms(200));
                 }
             }
@@ -155,11 +163,11 @@ class PollingBackendTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void pausesKeepTheirFullLengthForTwoSecondsAfterALongWait() throws Exception {
+    void pausesKeepTheirFullLengthForAHundredIntervalsAfterALongWait() throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
                 waitFor(client, ms(700));
-                time.sleep(ms(1800));
+                time.sleep(ms(9800));
                 assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
                 time.sleep(ms(200));
                 assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
@@ -181,15 +189,16 @@ class PollingBackendTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void aFollowerNeverPollsQuickly() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"100", "5000"})
+    void aFollowerNeverPollsQuickly(int pollMillis) throws Exception {
         timed(() -> {
             owners.put("x", "the leader");
-            try (LockClient client = openPolled(ms(100));
+            try (LockClient client = openPolled(ms(pollMillis));
                     Election election = client.elect(X, lease -> {})) {
-                time.sleep(ms(400));
+                time.sleep(ms(pollMillis).multipliedBy(4));
                 assertThat(election.leadership()).isEmpty();
-                assertThat(takes).hasValueBetween(4, 1 + 400 / 50);
+                assertThat(takes).hasValueBetween(4, 9);
             }
         });
     }
@@ -200,11 +209,13 @@ class PollingBackendTest extends VirtualTimeTestBase {
             try (LockClient client = openPolled(ms(100))) {
                 for (int i = 0; i < 200; i++) {
                     owners.put("n" + i, "another");
-                    var unused = client.acquireAsync(LockRequest.of("n" + i).waitForever());
+                    var unused = client.acquireAsync(LockRequest.of("n" + i).waitUpTo(ms(300)));
                 }
                 time.sleep(ms(49));
                 // The first names get one quick poll each.
-                assertThat(takes).hasValueBetween(200, 232);
+                assertThat(takes).hasValue(200 + 31);
+                time.sleep(s(3));
+                assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
             }
         });
     }

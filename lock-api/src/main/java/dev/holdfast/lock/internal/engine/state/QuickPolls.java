@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.engine.state;
 
 import dev.holdfast.lock.internal.Durations;
+import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import dev.holdfast.lock.spi.support.Mutex;
 import dev.holdfast.lock.spi.support.PollingBackend;
 import java.time.Duration;
@@ -16,7 +17,10 @@ import java.util.Map;
  */
 public final class QuickPolls {
     private static final int INTERVALS_OF_A_LONG_WAIT = 5;
-    private static final long MEMORY = Duration.ofSeconds(2).toNanos();
+    /** With a shorter time, the clients that have not waited long keep overtaking the one that has. */
+    private static final int INTERVALS_OF_CROWDING = 100;
+    /** A later refusal begins a new wait. The time allows for a slow response. */
+    private static final long MAX_GAP = Duration.ofSeconds(2).toNanos();
     /** Bounds both the memory and the additional requests. */
     private static final int MAX_NAMES = 32;
 
@@ -41,10 +45,10 @@ public final class QuickPolls {
             return 1;
         }
         long startedAt = earlier == null ? now : earlier.startedAt();
-        waits.put(name, new Wait(startedAt, now + interval + MEMORY));
+        waits.put(name, new Wait(startedAt, now + interval + MAX_GAP));
         double intervals = (double) (now - startedAt) / interval;
         if (intervals > INTERVALS_OF_A_LONG_WAIT) {
-            crowdedUntil.put(name, now + MEMORY);
+            crowdedUntil.put(name, now + INTERVALS_OF_CROWDING * interval);
         }
         return crowdedUntil.containsKey(name) || isFull() ? 1 : Math.min(1, Math.max(0.1, intervals / 4));
     }
@@ -57,11 +61,11 @@ public final class QuickPolls {
         mutex.run(() -> waits.remove(name));
     }
 
-    /** Keeps the full pauses for a lock that its holders keep for long, such as that of an election. */
+    /** Treats the next wait as long from its start, because the holders keep this lock for long, as in an election. */
     public void expectLongWait(String name, long now) {
         mutex.run(() -> {
             if (!isFull()) {
-                crowdedUntil.put(name, now + MEMORY);
+                waits.put(name, new Wait(now - RequestSpec.UNLIMITED, now + MAX_GAP));
             }
         });
     }
