@@ -21,7 +21,7 @@ function part_of(test,    i) {
 }
 
 FILENAME == ARGV[1] {
-  if (NF == 3 && !/^#/) { part[++parts] = $1; pattern[parts] = $3 }
+  if (NF == 2 && !/^#/) { part[++parts] = $1; pattern[parts] = $2 }
   next
 }
 
