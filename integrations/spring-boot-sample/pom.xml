@@ -72,6 +72,12 @@
       <scope>runtime</scope>
     </dependency>
     <dependency>
+      <!-- Without it, Holdfast's messages are lost while the JVM shuts down. -->
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-jdk-platform-logging</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2</artifactId>
       <scope>runtime</scope>

@@ -140,7 +140,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Throws unless the lock is still held. This check does not make a later write safe; only the fencing token does.
+     * Throws unless the lock is still held. This check does not make a later write safe; that needs a fenced transaction,
+     * or a resource that checks {@link #token()}.
      *
      * @throws LeaseLostException if the lease is lost or released
      */
@@ -156,8 +157,8 @@ public final class Lease implements AutoCloseable {
      * and must not start too late. Does not block and sends no request.
      *
      * <p><b>A checkpoint does not make the step safe.</b> The step may take longer than expected, or the process may be
-     * paused and write when it resumes; only a resource that checks {@link #token()} rejects that write. A revocation
-     * is noticed at the next renewal, not here.
+     * paused and write when it resumes; only a fenced transaction, or a resource that checks {@link #token()}, rejects
+     * that write. A revocation is noticed at the next renewal, not here.
      *
      * <p>Just before a renewal, about two thirds of the lease remain (two fifths on ZooKeeper), and less if renewals
      * fail. Request a lease of at least twice the longest step, or three times on ZooKeeper.

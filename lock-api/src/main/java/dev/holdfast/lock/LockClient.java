@@ -417,8 +417,8 @@ public final class LockClient implements AutoCloseable {
 
     /**
      * Takes a lock away from its holder. This is an operator's remedy for a holder that will not come back. A holder
-     * that is still alive keeps working until it notices, and only a resource that checks fencing tokens is safe from
-     * it. Blocks for at most the {@linkplain LockOptions#OPERATION_TIMEOUT operation timeout}.
+     * that is still alive keeps working until it notices, and only a fenced transaction or a token check rejects its
+     * writes. Blocks for at most the {@linkplain LockOptions#OPERATION_TIMEOUT operation timeout}.
      *
      * @param holder the {@linkplain LockStatus.Holder#id owner ID} from {@link #inspect}; if another owner holds the
      *     lock by now, nothing happens. The ID of a {@linkplain #sharedHolders reader} ends only that reader's hold
@@ -542,9 +542,10 @@ public final class LockClient implements AutoCloseable {
      *       do that. A lock whose release fails becomes free when its lease expires. All futures are completed.
      * </ol>
      *
-     * <p>A blocking body that closes the client gives up its own lock. This method blocks for at most the close timeout, plus
-     * 500 ms to disconnect and 200 ms if it waited for a thread. It is idempotent. A concurrent call waits for the
-     * first only while the JVM shuts down, which would otherwise halt under the running bodies.
+     * <p>A blocking body that closes the client gives up its own lock. This method blocks for at most the close timeout
+     * (7.5 s if that option is not set), plus 500 ms to disconnect and 200 ms if it waited for a thread. It is
+     * idempotent. A concurrent call waits for the first only while the JVM shuts down, which would otherwise halt under
+     * the running bodies.
      */
     @Override
     public void close() {

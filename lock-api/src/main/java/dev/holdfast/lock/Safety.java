@@ -7,7 +7,7 @@ package dev.holdfast.lock;
 public enum Safety {
     /**
      * The lock avoids duplicate work. Under some fault, two clients can hold it at once and their tokens do not show
-     * which one is stale.
+     * which one is stale. A fenced transaction needs no tokens, and still protects its database.
      */
     EFFICIENCY,
     /**

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 final class GuaranteesCommand implements Callable<Integer> {
     private static final List<String> LEGEND = List.of(
             "n/a: the fault cannot occur. No provider guarantees anything across data loss or a restore.",
-            "Correctness needs a resource that checks the token; no lock can stop a paused holder from writing late.");
+            "No lock stops a paused holder from writing late. A fenced transaction does; so does a token check, with correctness.");
 
     private final PrintWriter out;
 

@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {
             "Revokes a lock from its holder, or from all its readers, after asking for confirmation.",
-            "The holder may keep working until it notices; only a resource that checks fencing tokens is safe from it."
+            "The holder may keep working until it notices; only a fenced transaction or a token check rejects its writes."
                     + " If another owner has acquired the lock in the meantime, nothing is revoked.",
             "On MySQL, revoking a named lock ends the holder's connection. The command first lists the other locks that this frees.",
             "Exits with 1 if nothing was released or, without --holder, if new readers hold the lock.",

@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
  * wall clock, so tests can run it on virtual time.
  *
  * <p>The monotonic clock may stop while a machine is suspended. A lease can then appear valid after the server has
- * expired it, so no backend guarantees exclusion across a suspend. Only a resource that checks fencing tokens is
- * protected.
+ * expired it, so no backend guarantees exclusion across a suspend. Only a fenced transaction or a token check
+ * protects data then.
  */
 public interface TimeSource {
     /**

@@ -11,7 +11,7 @@
  * <p><b>Safety.</b> The server grants a named lock to one session at a time, and increments the counter only for that
  * session. The session's {@code wait_timeout} covers its longest lease, so a silent client's locks outlast their lease
  * validity. Each lock statement checks the session's identity, which exposes a reconnect or a multiplexing proxy. The
- * server frees the locks of a killed or reset session at once; only the token then protects a resource from the former
+ * server frees the locks of a killed or reset session at once; only fencing then protects a resource from the former
  * holder.
  *
  * <p><b>Classes.</b> Read {@code MySqlAcquirer} first, and then {@code MySqlGranter}. {@code MySqlBackend} and
