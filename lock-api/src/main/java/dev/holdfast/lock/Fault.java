@@ -9,8 +9,8 @@ public enum Fault {
     CLIENT_CRASH,
     /**
      * The holder's process stops for longer than its lease while the monotonic clock keeps running, as in a garbage
-     * collection pause or after SIGSTOP. A machine suspend is not covered, because the clock may stop too; only fencing
-     * tokens protect a resource across a suspend.
+     * collection pause or after SIGSTOP. A machine suspend is not covered, because the clock may stop too; only a fenced
+     * transaction or a token check protects data across a suspend.
      */
     CLIENT_PAUSE,
     /** The network silently drops the holder's packets in both directions. */

@@ -18,7 +18,7 @@ import java.util.function.Consumer;
  *
  * <pre>{@code
  * try (Lease lease = locks.acquire(LockRequest.of("sku:42"))) {   // renewed in the background until closed
- *     // A write that depends on no read; otherwise claim the row first, as described below.
+ *     // A write that depends on no read; otherwise store the token first, as described below.
  *     // UPDATE inventory SET stock = ?, last_token = ? WHERE sku = ? AND last_token <= ?
  *     repository.updateStock(sku, n, lease.token());
  * }

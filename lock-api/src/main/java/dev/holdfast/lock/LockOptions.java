@@ -73,8 +73,8 @@ public final class LockOptions {
 
     /**
      * How long {@link LockClient#close()} may take to wait for running bodies and release the held locks. Unless this
-     * option is set, the last step of a loop on {@link Lease#isHeld()} can extend it by up to half. Any value that is
-     * set, even the default of 5 s, is a strict limit. The maximum is 300 s.
+     * option is set, the last step of a loop on {@link Lease#isHeld()} can extend it by up to half. Setting the option,
+     * even to the default of 5 s, turns that extension off. The maximum is 300 s.
      */
     public static final Option<Duration> CLOSE_TIMEOUT =
             Option.duration("close-timeout", Duration.ofSeconds(5), Duration.ZERO, Duration.ofMinutes(5));

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 final class GuaranteesCommand implements Callable<Integer> {
     private static final List<String> LEGEND = List.of(
             "n/a: the fault cannot occur. No provider guarantees anything across data loss or a restore.",
-            "No lock stops a paused holder from writing late. A fenced transaction does; so does a token check, with correctness.");
+            "A fenced transaction rejects a paused holder's late write on any backend; a token check needs correctness.");
 
     private final PrintWriter out;
 

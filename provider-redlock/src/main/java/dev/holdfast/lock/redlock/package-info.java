@@ -8,8 +8,8 @@
  * <p><b>Safety.</b> Any two quorums share a node, and a node votes for one owner at a time. Lease validity counts from
  * before the first request, so it ends before the votes expire unless a node's clock jumps. A restarted or promoted
  * node abstains for {@code max-lease}, until the votes that it may have lost have expired. Attempts are numbered, so a
- * late rollback cannot delete a newer vote. Without tokens, a resource cannot reject a holder that pauses beyond its
- * lease.
+ * late rollback cannot delete a newer vote. Without tokens, only a fenced transaction can reject a holder that pauses
+ * beyond its lease.
  *
  * <p><b>Classes.</b> Read {@code QuorumAcquirer} first, with the resource {@code acquire.lua}. {@code RedlockBackend}
  * connects these groups:

@@ -35,6 +35,7 @@ final class GuaranteeSummary {
             client.assumptions().forEach(assumption -> report.print("   assumed: %s", assumption));
         }
         report.print("   CORRECTNESS: a resource that checks tokens is safe. EFFICIENCY: a fault can duplicate work.");
+        report.print("   A fenced SQL transaction is safe with either.");
     }
 
     private static String safety(LockGuarantees declared) {
