@@ -24,6 +24,7 @@ import org.springframework.context.annotation.AnnotationConfigApplicationContext
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.scheduling.Trigger;
 import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
 
@@ -104,6 +105,7 @@ class ScheduledRecipeTest {
         }
 
         @Override
+        @Scheduled(cron = "0 0 * * * *", zone = "UTC")
         @DistributedLock(
                 name = "report",
                 skipIfBusy = true,
