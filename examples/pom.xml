@@ -165,6 +165,13 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <!-- JavadocIT compiles the sources of the TCK. -->
+      <groupId>org.ow2.asm</groupId>
+      <artifactId>asm</artifactId>
+      <version>${asm.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.assertj</groupId>
       <artifactId>assertj-core</artifactId>
       <scope>test</scope>

@@ -58,7 +58,6 @@ class VerifyScriptTest {
         for (String tool : List.of("java", "apt-get", "mkfs.ext4", "pgrep", "iptables")) {
             script("bin/" + tool, "");
         }
-        script("bin/cc", "cat");
         script("bin/javac", "echo javac 17");
         script("bin/id", "echo 1000");
     }

@@ -11,7 +11,7 @@ import redis.clients.jedis.Jedis;
 
 /**
  * A node whose uptime exceeds max-lease after every start, so that the restart guard lets it vote. The node either moves
- * its server's clock forward, which needs Linux and a C compiler, or waits.
+ * its server's clock forward or waits.
  */
 final class AgedNode implements ServerNode {
     /** Longer than the max-lease of these tests. */

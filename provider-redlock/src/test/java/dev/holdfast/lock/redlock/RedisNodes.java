@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.params.SetParams;
 
-/** Independent Redis servers in containers, aged so that they vote at once. See {@link NeedsClockShift}. */
+/** Independent Redis servers in containers, aged so that they vote at once. */
 final class RedisNodes implements AutoCloseable {
     /** Longer than every lease in these tests. */
     private static final String MAX_LEASE = "100s";

@@ -18,7 +18,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** The TCK detects false claims about the faults that break exclusion on three nodes without persistence. */
 @Tag("full")
-@NeedsClockShift
 class RedlockClaimsIT {
     private static @Nullable RedlockHarness servers;
 

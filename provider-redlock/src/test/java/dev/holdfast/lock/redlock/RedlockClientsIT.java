@@ -24,7 +24,6 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.RedisClient;
 
 /** Redlock on application-supplied Jedis clients, one per node. */
-@NeedsClockShift
 class RedlockClientsIT {
     private static final LockOptions OPTIONS =
             LockOptions.builder("redlock").option("max-lease", "100s").build();

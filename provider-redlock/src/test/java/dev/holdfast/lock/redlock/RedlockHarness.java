@@ -10,7 +10,6 @@ import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.ServerNode;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.process.WallClock;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,9 +30,8 @@ final class RedlockHarness implements Harness {
     /** Keeps the shortest lease below the short leases of the TCK. */
     private static final String NODE_TIMEOUT = "25ms";
 
-    /** The smoke tier waits even if it could shift the clocks, so that it runs the same way on every machine. */
-    private static final boolean WAITS_FOR_GUARD =
-            "smoke".equals(System.getProperty(Profile.PROPERTY)) || !WallClock.canBeCompiled();
+    /** The smoke tier waits for the restart guard, so that it does not depend on shifted clocks. */
+    private static final boolean WAITS_FOR_GUARD = "smoke".equals(System.getProperty(Profile.PROPERTY));
 
     /** The TCK needs leases of 10 s, and uses longer ones if the provider allows them. */
     private static final int MAX_LEASE_SECONDS = WAITS_FOR_GUARD ? 10 : 100;

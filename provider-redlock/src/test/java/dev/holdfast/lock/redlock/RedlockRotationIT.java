@@ -22,7 +22,6 @@ import redis.clients.jedis.Protocol;
 
 /** Rotates the common password of two nodes while a lock is held. The third node has its own. */
 @Tag("full")
-@NeedsClockShift
 class RedlockRotationIT {
     private static void setPassword(RedisNodes nodes, int node, String password) {
         nodes.admin(node, admin -> {

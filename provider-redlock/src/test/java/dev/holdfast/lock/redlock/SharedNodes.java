@@ -11,7 +11,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
 /** Base class of tests that share the servers which their class chooses. Each test gets empty servers and new links. */
-@NeedsClockShift
 abstract class SharedNodes {
     @SuppressWarnings("NullAway.Init") // Each subclass chooses its servers.
     static RedisNodes servers;

@@ -5,7 +5,7 @@ public enum SkipReason {
     /** The harness does not implement a hook that the check needs. */
     NO_HOOK,
     /**
-     * The hook exists, but the environment lacks something it needs, such as root, a compiler or an adjustable clock.
+     * The hook exists, but the environment lacks something it needs, such as root or an adjustable clock.
      */
     NOT_INJECTABLE,
     /** The provider does not declare the guarantee that the check verifies. */

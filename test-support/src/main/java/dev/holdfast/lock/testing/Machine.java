@@ -3,7 +3,6 @@ package dev.holdfast.lock.testing;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.lock.Fault;
-import dev.holdfast.lock.tck.process.WallClock;
 import org.junit.jupiter.api.condition.OS;
 
 /** Skips the tests that this machine cannot run, with the reasons that {@code ./verify} recognizes. */
@@ -14,8 +13,6 @@ public final class Machine {
     public static void assumeInjectable(Fault fault) {
         if (fault == Fault.POWER_LOSS || fault == Fault.NODE_PARTITION) {
             assumeTrue(OS.LINUX.isCurrentOs() && "root".equals(System.getProperty("user.name")), "needs root on Linux");
-        } else if (fault == Fault.CLOCK_JUMP) {
-            assumeTrue(WallClock.canBeCompiled(), "needs Linux and a C compiler");
         }
     }
 }

@@ -2,8 +2,6 @@ package dev.holdfast.lock.bench.verdicts;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.lock.Fault;
-import dev.holdfast.lock.testing.Machine;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -62,7 +60,6 @@ class VerdictsIT {
     @Test
     @Timeout(900)
     void theLeaseTableFailsOnlyForTheServersClock() throws Exception {
-        Machine.assumeInjectable(Fault.CLOCK_JUMP);
         Subject subject = Subject.named("holdfast-mysql-table");
         Path target = Path.of("target");
         assertThat(Verdicts.run(subject, target)).isTrue();

@@ -11,8 +11,8 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.internal.adapter.AdapterClass;
+import dev.holdfast.lock.tck.internal.clock.JvmClock;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.process.WallClock;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
@@ -240,7 +240,6 @@ class ViolationsIT {
                 "holdfast-mysql-table"
             })
     void serverClockJumpEndsALeaseEarly(String lock) throws Exception {
-        assumeTrue(WallClock.canBeCompiled(), "shifting a clock needs Linux and a C compiler");
         Subject subject = Subject.named(lock);
         Node server = closeLater(subject.server().start(1)).nodes().get(0);
         LockAdapter holder = open(subject, List.of(server.address()));
@@ -254,7 +253,6 @@ class ViolationsIT {
     @ParameterizedTest
     @ValueSource(strings = {"redlock", "holdfast-redlock"})
     void clockJumpOnOneNodeOfABareQuorumFreesARedlock(String lock) throws Exception {
-        assumeTrue(WallClock.canBeCompiled(), "shifting a clock needs Linux and a C compiler");
         List<Node> nodes = closeLater(Server.REDIS.start(3)).nodes();
         HoldfastAdapter.awaitRestartGuard(nodes);
         List<InetSocketAddress> all = nodes.stream().map(Node::address).toList();
@@ -438,8 +436,7 @@ class ViolationsIT {
 
     @Test
     void springJdbcClientWithAFastClockTakesAHeldLock(@TempDir Path directory) throws Exception {
-        assumeTrue(WallClock.isAvailable(), "shifting a clock needs Linux and a C compiler");
-        WallClock clock = WallClock.in(directory);
+        JvmClock clock = closeLater(new JvmClock(Files.createDirectory(directory.resolve("clock"))));
         var holder = SpringIntegrationAdapter.jdbc(closeLater(Server.pool(postgres.address())));
         assertThat(holder.obtain(name).tryLock(Duration.ZERO, LONG)).isTrue();
 

@@ -1,15 +1,16 @@
 package dev.holdfast.lock.tck.nodes;
 
 import dev.holdfast.lock.tck.MissingHook;
-import dev.holdfast.lock.tck.process.WallClock;
+import dev.holdfast.lock.tck.internal.clock.ClockLibrary;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import org.testcontainers.images.builder.Transferable;
 
 /** Shifts the wall clock of a container through a preloaded library that reads the offset from a file. */
 final class ClockControl {
-    private static final String OFFSET_FILE = "/clockshift";
+    private static final String OFFSET_FILE = ClockLibrary.OFFSET_FILE;
     private static final Duration TOLERANCE = Duration.ofSeconds(5);
 
     private final NodeContainer node;
@@ -20,11 +21,26 @@ final class ClockControl {
     ClockControl(NodeContainer node, Node.ServerClock serverClock) {
         this.node = node;
         this.serverClock = serverClock;
-        if (WallClock.canBeCompiled()) {
-            node.container()
-                    .withCopyToContainer(Transferable.of(Host.clockShiftLibrary(OFFSET_FILE)), Node.CLOCK_SHIFT);
+        node.container().withEnv("LD_PRELOAD", Node.CLOCK_SHIFT).beforeStart(this::copyLibrary);
+    }
+
+    /** Returns the image's architecture, which differs from this JVM's under emulation or on a remote engine. */
+    private String architecture() {
+        String image = node.inspect().getImageId();
+        return String.valueOf(
+                NodeContainer.docker().inspectImageCmd(image).exec().getArch());
+    }
+
+    private void copyLibrary() {
+        String architecture = architecture();
+        if (ClockLibrary.supports(architecture)) {
+            try {
+                byte[] library = ClockLibrary.read(architecture, OFFSET_FILE);
+                node.container().copyFileToContainer(Transferable.of(library), Node.CLOCK_SHIFT);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
         }
-        node.container().withEnv("LD_PRELOAD", Node.CLOCK_SHIFT);
     }
 
     void shift(Duration offset) throws IOException {
@@ -35,12 +51,16 @@ final class ClockControl {
         }
         shifted = !offset.isZero();
         if (offset().minus(offset).abs().compareTo(TOLERANCE) > 0) {
+            String image = node.container().getDockerImageName();
+            String architecture = architecture();
             throw new MissingHook(
                     "shiftClock",
-                    WallClock.canBeCompiled()
-                            ? "the server in " + node.container().getDockerImageName()
-                                    + " does not use the C library's clock"
-                            : "it needs Linux and a C compiler, or " + Node.CLOCK_SHIFT + " in the image");
+                    ClockLibrary.supports(architecture)
+                            ? "the clock of " + image
+                                    + " did not reach the requested time; the server must use the C library's clock,"
+                                    + " and Docker's clock must be within 5 s of this machine's"
+                            : image + " has the architecture \"" + architecture
+                                    + "\"; use an image for amd64 or arm64");
         }
     }
 

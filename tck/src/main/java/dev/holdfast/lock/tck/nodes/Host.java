@@ -1,19 +1,19 @@
 package dev.holdfast.lock.tck.nodes;
 
-import dev.holdfast.lock.tck.process.WallClock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** Detects and runs programs on the host machine. */
 final class Host {
     private static final long TIMEOUT_SECONDS = 30;
-    private static final Map<String, byte[]> CLOCK_SHIFTS = new ConcurrentHashMap<>();
+    private static final String PATH =
+            System.getenv().getOrDefault("PATH", "") + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     private Host() {}
 
@@ -26,43 +26,26 @@ final class Host {
         }
     }
 
-    /** Returns whether the program is installed in a standard directory. */
+    /** Returns whether the program is on the PATH or in a standard directory. */
     static boolean hasProgram(String program) {
-        for (String directory : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin".split(":", -1)) {
-            if (Files.isExecutable(Path.of(directory, program))) {
-                return true;
-            }
-        }
-        return false;
+        return find(program).isPresent();
     }
 
-    /** Returns the compiled library of {@link WallClock}, for use in a container. */
-    static byte[] clockShiftLibrary(String offsetFile) {
-        return CLOCK_SHIFTS.computeIfAbsent(offsetFile, Host::compileClockShift);
-    }
-
-    private static byte[] compileClockShift(String offsetFile) {
-        try {
-            Path directory = Files.createTempDirectory("tck-clock");
-            try {
-                return Files.readAllBytes(WallClock.library(directory, offsetFile));
-            } finally {
-                run("rm", "-rf", directory.toString());
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted", e);
-        }
+    private static Optional<String> find(String program) {
+        return Stream.of(PATH.split(":", -1))
+                .map(directory -> Path.of(directory, program))
+                .filter(file -> file.isAbsolute() && Files.isExecutable(file))
+                .map(Path::toString)
+                .findFirst();
     }
 
     /** Runs a program and returns its output; throws if it fails. */
     static String run(String... command) {
         try {
             ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
-            String path = builder.environment().getOrDefault("PATH", "");
-            builder.environment().put("PATH", path + ":/usr/sbin:/sbin");
+            // ProcessBuilder searches only this JVM's own PATH, which often lacks /usr/sbin.
+            builder.command().set(0, find(command[0]).orElse(command[0]));
+            builder.environment().put("PATH", PATH);
             Process process = builder.start();
             process.getOutputStream().close();
             String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.testcontainers.DockerClientFactory;
-import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.wait.strategy.AbstractWaitStrategy;
 
 /** Controls the lifecycle of a node's container, and tracks the address at which its server is reachable. */
@@ -60,7 +59,7 @@ final class NodeContainer {
         return DockerClientFactory.instance().client();
     }
 
-    GenericContainer<?> container() {
+    ServerContainer container() {
         return container;
     }
 

@@ -16,9 +16,20 @@ final class ServerContainer extends GenericContainer<ServerContainer> {
 
     private volatile boolean starting;
     private volatile @Nullable String exitDuringStart;
+    private volatile Runnable preparation = () -> {};
 
     ServerContainer(String image) {
         super(DockerImageName.parse(image));
+    }
+
+    /** Sets an action that runs whenever the container has been created, before its server starts. */
+    void beforeStart(Runnable action) {
+        preparation = action;
+    }
+
+    @Override
+    protected void containerIsCreated(String containerId) {
+        preparation.run();
     }
 
     @Override

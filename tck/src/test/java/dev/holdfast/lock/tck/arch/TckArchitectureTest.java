@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.arch;
 
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -26,7 +26,8 @@ class TckArchitectureTest {
     @Test
     void internalPackagesDependInOneDirection() {
         List<String> layers = List.of(
-                "history", "catalog", "report", "fixture", "fault", "nemesis", "trial", "checks", "adapter", "runner");
+                "clock", "history", "catalog", "report", "fixture", "fault", "nemesis", "trial", "checks", "adapter",
+                "runner");
         JavaClasses classes = mainClasses();
         classes()
                 .that()
@@ -56,8 +57,8 @@ class TckArchitectureTest {
                 // The child process also runs adapters.
                 .doNotHaveSimpleName("LockTaker")
                 .should()
-                .dependOnClassesThat(
-                        resideInAPackage("..tck.internal..").and(resideOutsideOfPackage("..internal.history")))
+                .dependOnClassesThat(resideInAPackage("..tck.internal..")
+                        .and(resideOutsideOfPackages("..internal.clock", "..internal.history")))
                 .check(classes);
         noClasses()
                 .that()

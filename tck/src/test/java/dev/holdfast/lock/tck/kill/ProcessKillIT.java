@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
-import dev.holdfast.lock.tck.process.WallClock;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -28,7 +27,6 @@ class ProcessKillIT extends RealTimeKillSupport {
 
     @Test
     void excludesNoProcessWithAnotherWallClock() throws Exception {
-        assumeTrue(WallClock.isAvailable(), "needs Linux and a C compiler");
         assertDetects(new OneTableForEachProcess(), "E5_wallClocksThatDifferDoNotMatter", "evidence: two holders: ");
         assertDetects(new OneTableForEachProcess(), "L2_jumpsOfTheWallClockChangeNothing", "evidence: two holders: ");
     }

@@ -208,11 +208,6 @@ class NodeIT {
         };
         try (Node jumps = redis().withClock(time).start();
                 Node still = redis().start()) {
-            try {
-                jumps.shiftClock(Duration.ofHours(1));
-            } catch (MissingHook e) {
-                Assumptions.abort(String.valueOf(e.getMessage()));
-            }
             for (Duration shift : List.of(Duration.ofHours(1), Duration.ofHours(-1), Duration.ZERO)) {
                 jumps.shiftClock(shift);
                 assertThat(jumps.clockShift()).isCloseTo(shift, Duration.ofSeconds(2));

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.holdfast.lock.tck.process.WallClock;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -101,7 +100,6 @@ class ServersIT {
     @Tag("full")
     @ValueSource(strings = {"redis", "postgres"})
     void clockCanBeShifted(String server) throws IOException {
-        assumeTrue(WallClock.canBeCompiled(), "it needs Linux and a C compiler");
         try (Servers servers = server.equals("redis") ? Servers.redis(1) : Servers.postgres("test")) {
             Node node = servers.nodes().get(0);
             node.shiftClock(Duration.ofHours(1));

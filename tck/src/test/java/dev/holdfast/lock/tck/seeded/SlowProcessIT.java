@@ -1,7 +1,6 @@
 package dev.holdfast.lock.tck.seeded;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.DirectRun;
@@ -14,7 +13,6 @@ import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
-import dev.holdfast.lock.tck.process.WallClock;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -48,19 +46,16 @@ class SlowProcessIT {
 
     @Test
     void lateFirstRenewalIsNotBlamedOnTheWallClock(@TempDir Path reports) {
-        assumeTrue(WallClock.isAvailable(), "needs Linux and a C compiler");
         assertPassed(run("late-renewals=1", JUMPS, reports));
     }
 
     @Test
     void stallThatEndsAShortLeaseIsNotBlamedOnTheWallClock(@TempDir Path reports) {
-        assumeTrue(WallClock.isAvailable(), "needs Linux and a C compiler");
         assertPassed(run("renewal-delay=1500ms", JUMPS, reports));
     }
 
     @Test
     void leaseThatExpiresInAProcessIsATimeout(@TempDir Path reports) {
-        assumeTrue(WallClock.isAvailable(), "needs Linux and a C compiler");
         assertTimedOut(run("late-renewals=1000000", JUMPS, reports), "a process did not renew");
     }
 

@@ -12,6 +12,7 @@ import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
+import dev.holdfast.lock.tck.internal.clock.JvmClock;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
@@ -21,9 +22,7 @@ import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import dev.holdfast.lock.tck.internal.trial.Processes;
 import dev.holdfast.lock.tck.process.History;
 import dev.holdfast.lock.tck.process.TakerProcess;
-import dev.holdfast.lock.tck.process.WallClock;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,23 +32,22 @@ import org.junit.jupiter.api.Test;
 public interface WallClockChecks {
 
     /** Creates an adjustable wall clock for a process that is started with its environment. */
-    private static WallClock wallClock(CheckContext ctx) throws Exception {
+    private static JvmClock wallClock(CheckContext ctx) throws Exception {
         Processes.assumeSupported(ctx);
-        if (!WallClock.isAvailable()) {
+        // The option -javaagent ends its path at the first equals sign.
+        if (Runtime.version().feature() > JvmClock.NEWEST_JAVA
+                || System.getProperty("java.io.tmpdir").contains("=")) {
             throw new SkippedCheck(
                     SkipReason.NOT_INJECTABLE,
-                    "shifting a process's wall clock needs Linux and a C compiler, /usr/bin/cc, and a temporary directory that allows loading libraries");
+                    "shifting a client's clock needs Java " + JvmClock.NEWEST_JAVA
+                            + " or older, and a java.io.tmpdir without \"=\"");
         }
-        Path directory = Files.createTempDirectory("tck-clock");
-        ctx.onCleanup(() -> {
-            for (String file : List.of("shift", "clockshift.c", "clockshift.so", "")) {
-                Files.deleteIfExists(directory.resolve(file));
-            }
-        });
-        return WallClock.in(directory);
+        JvmClock clock = new JvmClock(Files.createTempDirectory("tck-clock"));
+        ctx.onCleanup(clock::close);
+        return clock;
     }
 
-    private static void jump(CheckContext ctx, WallClock clock, Duration by) throws Exception {
+    private static void jump(CheckContext ctx, JvmClock clock, Duration by) {
         clock.shift(by);
         ctx.log("the process's wall clock is shifted by " + by + " from the real time");
     }
@@ -74,10 +72,12 @@ public interface WallClockChecks {
         int rounds = ctx.rounds(40, 500);
         List<TakerProcess> processes = new ArrayList<>();
         for (int minutes : List.of(10, -10)) {
-            WallClock clock = wallClock(ctx);
+            JvmClock clock = wallClock(ctx);
             Duration by = Duration.ofMinutes(minutes);
-            jump(ctx, clock, by);
+            // A clock goes back only after its client has connected, because new credentials would not yet be valid.
+            clock.shift(by.isNegative() ? Duration.ZERO : by);
             TakerProcess process = Processes.start(ctx, minutes > 0 ? "P" : "Q", history, clock.environment());
+            jump(ctx, clock, by);
             assertClockOffset(process, by);
             processes.add(process);
         }
@@ -114,7 +114,7 @@ public interface WallClockChecks {
     @Title("A jump of a client's wall clock does not affect leases or waits")
     @Under(Condition.CLIENT_CLOCK)
     default void required_L2_jumpsOfTheWallClockChangeNothing(CheckContext ctx) throws Exception {
-        WallClock clock = wallClock(ctx);
+        JvmClock clock = wallClock(ctx);
         TakerProcess process = Processes.start(ctx, "P", new History(), clock.environment());
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
