@@ -29,6 +29,8 @@ final class Disk implements AutoCloseable {
     private static final String SHUT_DOWN =
             "$how = pack('I', 2); open(F, '<', $ARGV[0]) or die $!; ioctl(F, 0x8004587d, $how) or die $!";
 
+    static final String REMOTE_ENGINE = "it needs Linux with a local Docker engine; run the tests on the engine's host";
+
     private static final long SIZE = 1L << 30;
 
     /**
@@ -54,9 +56,15 @@ final class Disk implements AutoCloseable {
         List<String> missing = new ArrayList<>(List.of("losetup", "mkfs.ext4", "mount", "umount", "perl"));
         missing.removeIf(Host::hasProgram);
         if (!missing.isEmpty()) {
-            return "it needs Linux with " + String.join(" and ", missing);
+            return "it needs Linux with " + String.join(" and ", missing) + "; install "
+                    + String.join(" and ", missing).replace("mkfs.ext4", "e2fsprogs");
         }
-        return Files.exists(Path.of("/dev/loop-control")) ? "" : "it needs Linux with loop devices";
+        if (!Files.exists(Path.of("/dev/loop-control"))) {
+            return "it needs Linux with loop devices; run modprobe loop, or use a privileged container";
+        }
+        // An engine elsewhere cannot mount the disk, and would refuse to start the container.
+        String engine = NodeContainer.docker().infoCmd().exec().getName();
+        return Host.run("uname", "-n").strip().equals(engine) ? "" : REMOTE_ENGINE;
     }
 
     Disk() throws IOException {
@@ -66,12 +74,13 @@ final class Disk implements AutoCloseable {
         directory = Files.createTempDirectory("holdfast-disk");
         try (FileChannel file = FileChannel.open(image, StandardOpenOption.WRITE)) {
             file.write(ByteBuffer.wrap(new byte[1]), SIZE - 1);
+            Host.run("mkfs.ext4", "-q", "-E", "nodiscard", image.toString());
+            mount();
+        } catch (IOException | RuntimeException e) {
+            Files.delete(image);
+            Files.delete(directory);
+            throw new IOException(e.getMessage(), e);
         }
-        String output = Host.run("mkfs.ext4", "-q", "-E", "nodiscard", image.toString());
-        if (!output.isBlank()) {
-            throw new IOException(output);
-        }
-        mount();
         // Syncing this marker just before a loss would also commit the new sizes of the server's files without their
         // data, and a server may refuse to start with such a file.
         write("synced", true);

@@ -42,6 +42,7 @@ public final class Node implements ServerNode, AutoCloseable {
     private volatile String name;
     private volatile @Nullable ClockControl clock;
     private volatile @Nullable Disk disk;
+    private volatile String noDiskReason = "the node was not configured with withDisk";
     private volatile @Nullable Ready leaderProbe;
 
     /** Reads the wall clock of a server. */
@@ -82,8 +83,8 @@ public final class Node implements ServerNode, AutoCloseable {
      * Enables {@link #shiftClock}; call it before the node starts. The server's wall clock then jumps only on request,
      * so setting the host's clock during a check cannot expire its leases.
      *
-     * <p>This preloads the library {@value #CLOCK_SHIFT}, which is compiled if the host has a C compiler and must
-     * otherwise be in the image. It does not affect programs that bypass the C library, such as Go programs.
+     * <p>This preloads the library {@value #CLOCK_SHIFT}, which the TCK supplies to images for amd64 and arm64. It does
+     * not affect programs that bypass the C library, such as Go programs.
      *
      * @param clock reads the server's time
      */
@@ -99,14 +100,17 @@ public final class Node implements ServerNode, AutoCloseable {
      * @param data the directory in the container
      */
     public Node withDisk(String data) {
-        if (!Disk.unavailableReason().isEmpty()) {
+        String reason = Disk.unavailableReason();
+        if (!reason.isEmpty()) {
+            noDiskReason = reason;
             return this;
         }
         Disk created;
         try {
             created = new Disk();
         } catch (IOException e) {
-            throw new UncheckedIOException(e);
+            noDiskReason = "it needs Linux with a free loop device and the right to mount ext4, but " + e.getMessage();
+            return this;
         }
         disk = created;
         NodeContainer.docker()
@@ -301,7 +305,7 @@ public final class Node implements ServerNode, AutoCloseable {
     public void losePower() throws IOException {
         Disk current = requireDisk("losePower");
         if (!isDiskMounted()) {
-            throw new MissingHook("losePower", "the container engine is not on this machine");
+            throw new MissingHook("losePower", Disk.REMOTE_ENGINE);
         }
         // The server may exit, and lose its bridge address, as soon as its disk fails.
         container.usePublishedAddress();
@@ -375,8 +379,7 @@ public final class Node implements ServerNode, AutoCloseable {
     private Disk requireDisk(String hook) {
         Disk current = disk;
         if (current == null) {
-            String reason = Disk.unavailableReason();
-            throw new MissingHook(hook, reason.isEmpty() ? "the node was not configured with withDisk" : reason);
+            throw new MissingHook(hook, noDiskReason);
         }
         return current;
     }
