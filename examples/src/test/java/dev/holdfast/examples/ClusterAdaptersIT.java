@@ -60,7 +60,6 @@ class ClusterAdaptersIT {
     @Test
     void exampleGetsTheVerdictThatTheReadmeShows() throws Exception {
         Machine.assumeInjectable(Fault.POWER_LOSS);
-        Machine.assumeInjectable(Fault.CLOCK_JUMP);
         assertThat(AdapterTck.of("redlock", redis.nodes(), RedlockAdapter.class).verify())
                 .contains(
                         "Mutual exclusion:    passed",
@@ -78,7 +77,6 @@ class ClusterAdaptersIT {
 
     @Test
     void clockJumpOfOneNodeIsUnsafe() throws Exception {
-        Machine.assumeInjectable(Fault.CLOCK_JUMP);
         System.setProperty(ONLY, "G1_underClockJump");
         assertThat(verify(2, 2000)).contains("Unsafe if a server's clock jumps.");
     }
@@ -121,7 +119,6 @@ class ClusterAdaptersIT {
     @Tag("full")
     @Test
     void clockJumpIsNotTestedWithoutAGrantOnABareQuorum() throws Exception {
-        Machine.assumeInjectable(Fault.CLOCK_JUMP);
         System.setProperty(ONLY, "G1_underClockJump");
         assertThat(verify(3, 2000)).contains("1 check passed").doesNotContain("  passed:");
     }
