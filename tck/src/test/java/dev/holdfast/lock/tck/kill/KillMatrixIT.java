@@ -151,8 +151,9 @@ class KillMatrixIT {
                 .collect(Collectors.partitioningBy(defect -> checksFor(defect.mayFail()).stream()
                         .filter(KillMatrixIT::isSelected)
                         .anyMatch(MEASURE_HEAP::contains)));
-        run(byHeapUse.getOrDefault(false, List.of()), PROCESSORS).forEach(this::evaluate);
+        // These come first, because memory that the other defects free late can offset a leak.
         run(byHeapUse.getOrDefault(true, List.of()), 1).forEach(this::evaluate);
+        run(byHeapUse.getOrDefault(false, List.of()), PROCESSORS).forEach(this::evaluate);
         Set<String> idle = new TreeSet<>(CheckRunner.allChecks());
         idle.removeIf(check -> detectingChecks.contains(check) || !isSelected(check));
         long detected =
