@@ -38,6 +38,7 @@ class AdaptersIT {
     private static final Node REDIS =
             Node.of("redis", "redis:8.0", 6379, Ready.answering("PING\r\n", "+PONG"), container -> {});
 
+    private static final String SEPARATE_EXPIRY = "Usual cause: the expiry is set apart from the grant";
     private static final String ONLY = "holdfast.tck.only";
     private static final String TIMEOUT = "holdfast.tck.timeout";
 
@@ -385,7 +386,7 @@ class AdaptersIT {
         return Stream.of(
                 bug(
                         "setnx-then-expire",
-                        "[liveness]",
+                        SEPARATE_EXPIRY,
                         "request 2 of an acquire was held back",
                         server -> new SetNxAdapter(server) {
                             @Override
@@ -398,7 +399,7 @@ class AdaptersIT {
                                         && redis.pexpire(name, lease.toMillis()) == 1;
                             }
                         }),
-                bug("pipelined-expire", "[liveness]", "the end of request 1", server -> new SetNxAdapter(server) {
+                bug("pipelined-expire", SEPARATE_EXPIRY, "the end of request 1", server -> new SetNxAdapter(server) {
                     @Override
                     public boolean tryLock(String name, String owner, Duration lease) {
                         try (AbstractPipeline pipeline = redis.pipelined()) {
@@ -523,6 +524,9 @@ class AdaptersIT {
         assertThatThrownBy(() -> verify(name, connector))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageContainingAll(headline, cause)
-                .hasMessageNotContaining("Usual cause");
+                .message()
+                .matches(
+                        text -> headline.equals(SEPARATE_EXPIRY) || !text.contains("Usual cause"),
+                        "names no other cause");
     }
 }

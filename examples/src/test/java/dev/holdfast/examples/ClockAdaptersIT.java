@@ -55,7 +55,7 @@ class ClockAdaptersIT {
         }
     }
 
-    /** A correct lock that connects for each statement, and so also after its clock was set back. */
+    /** A correct lock that connects for each statement, also while its clock is behind. */
     record MySqlTable(InetSocketAddress server) implements LockAdapter {
         @Override
         public boolean tryLock(String name, String owner, Duration lease) throws SQLException {

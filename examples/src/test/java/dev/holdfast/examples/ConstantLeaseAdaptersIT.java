@@ -7,6 +7,7 @@ import dev.holdfast.lock.tck.AdapterTck;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.nodes.Servers;
 import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
@@ -89,18 +90,19 @@ class ConstantLeaseAdaptersIT {
     /** The next holder's lease ends soon, so a late probe would find nothing. */
     @ParameterizedTest
     @CsvSource({
-        "delete, L9",
-        "delete, G1_underLateRequest",
-        "get-then-delete, G8_releaseRacesWithExpiry",
-        "cleanup-deletes, G1_underLateRequest",
-        "error-is-a-grant, G1_underClientPartition",
-        "thread-owner, G8_timedOutRequestRacesWithTheSameCaller"
+        "delete, L9, stale unlock",
+        "delete, G1_underLateRequest, timed-out request",
+        "get-then-delete, G8_releaseRacesWithExpiry, delayed request",
+        "cleanup-deletes, G1_underLateRequest, timed-out request",
+        "timeout-is-a-grant, G1_underClientPartition, client partition",
+        "thread-owner, G8_timedOutRequestRacesWithTheSameCaller, timed-out request"
     })
-    void constantHidesNoBug(String bug, String check) {
+    void constantHidesNoBug(String bug, String check, String condition) {
         System.setProperty(ONLY, check);
         assertThatThrownBy(AdapterTck.of("constant-" + bug, server(), Buggy.class, bug)
                         .lease(EXPIRY)::verify)
-                .hasMessageContaining("Mutual exclusion:    FAILED");
+                .hasMessageContaining("Mutual exclusion:    FAILED")
+                .hasMessageFindingMatch("FAILED: +" + condition);
     }
 
     @Test
@@ -158,7 +160,7 @@ class ConstantLeaseAdaptersIT {
                 if (bug.equals("cleanup-deletes")) {
                     lock.redis.del(name);
                 }
-                return bug.equals("error-is-a-grant");
+                return bug.equals("timeout-is-a-grant") && e.getCause() instanceof SocketTimeoutException;
             }
         }
 

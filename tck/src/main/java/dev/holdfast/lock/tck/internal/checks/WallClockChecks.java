@@ -75,10 +75,9 @@ public interface WallClockChecks {
         for (int minutes : List.of(10, -10)) {
             JvmClock clock = wallClock(ctx);
             Duration by = Duration.ofMinutes(minutes);
-            // A clock goes back only after its client has connected, because new credentials would not yet be valid.
-            clock.shift(by.isNegative() ? Duration.ZERO : by);
-            TakerProcess process = Processes.start(ctx, minutes > 0 ? "P" : "Q", history, clock.environment());
+            // The clock is set before the start, because a later step back would break ID generators that reject one.
             jump(ctx, clock, by);
+            TakerProcess process = Processes.start(ctx, minutes > 0 ? "P" : "Q", history, clock.environment());
             assertClockOffset(process, by);
             processes.add(process);
         }

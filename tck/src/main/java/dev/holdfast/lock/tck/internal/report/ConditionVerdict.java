@@ -35,7 +35,7 @@ public record ConditionVerdict(List<ConditionResult> results, boolean narrowable
 
     /**
      * Returns the verdict in one sentence. The sentence covers only the conditions that were tested. It calls a lock
-     * safe only if every safety check reached a result, or if it names the conditions of the others.
+     * safe only if every safety check reached a result.
      */
     public String sentence() {
         List<Condition> violated = new ArrayList<>(results.stream()
@@ -55,11 +55,8 @@ public record ConditionVerdict(List<ConditionResult> results, boolean narrowable
                 .map(result -> result.condition().label())
                 .toList();
         if (narrowable && !unjudged.isEmpty()) {
-            return "Not judged under " + String.join(", ", unjudged) + "; otherwise safe "
-                    + (violated.isEmpty()
-                            ? "under every condition that was tested"
-                            : "unless " + alternatives(violated))
-                    + ".";
+            return (violated.isEmpty() ? "No violation was found" : "Unsafe if " + alternatives(violated))
+                    + "; not judged under " + String.join(", ", unjudged) + ".";
         }
         boolean complete = passed.contains(Condition.NO_FAULT) && unjudged.isEmpty();
         if (!violated.isEmpty()) {

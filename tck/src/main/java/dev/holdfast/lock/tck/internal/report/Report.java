@@ -115,7 +115,9 @@ public final class Report {
                     .forEach((problem, count) ->
                             all.add(Headline.count(count.intValue()) + " reached no result, because " + problem + "."));
             if (failures().stream()
-                    .anyMatch(f -> f.result().isLivenessFailure() && !f.trials().hadOutage())) {
+                    .anyMatch(f -> f.result().isLivenessFailure()
+                            && !f.trials().hadOutage()
+                            && f.trials().suspects().isEmpty())) {
                 all.add(
                         "A call failed or was late, which shows no safety violation. The TCK cannot lengthen the library's own"
                                 + " timeouts, and its proxies and clients can delay a request by more than 100 ms. Raise those"

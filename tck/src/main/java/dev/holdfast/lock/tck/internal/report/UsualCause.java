@@ -15,11 +15,12 @@ public enum UsualCause {
             + " compare and delete in one script or statement"),
     SHARED_OWNER(
             "several acquisitions share an owner ID, such as that of a thread or a client; use a random ID for each"
-                    + " acquisition"),
+                    + " acquisition, and keep it out of shared fields and maps"),
     SEPARATE_DELETE("unlock compares the owner and deletes in separate requests; do both in one script or statement"),
     CLIENT_CLOCK("the expiry depends on a client's clock; set and compare it with the server's clock"),
     ERROR_AS_GRANT(
             "tryLock takes an error for a grant; throw or return false unless the server has confirmed the grant"),
+    SEPARATE_EXPIRY("the expiry is set apart from the grant; set both in one command, such as SET with NX and PX"),
     SEPARATE_TOKEN("the token is drawn apart from the grant; draw it in the script or statement that grants the lock");
 
     private final String text;
@@ -35,13 +36,16 @@ public enum UsualCause {
             return causes;
         }
         report.failures().stream()
-                .filter(failure -> failure.evidence().isPresent())
+                .filter(failure ->
+                        failure.evidence().isPresent() || failure.result().isLivenessFailure())
                 .forEach(failure -> causes.addAll(failure.trials().suspects()));
         if (report.byCondition().with(ConditionResult.Status.FAILED).contains(Condition.NO_FAULT)) {
             // A lock that fails without a fault can fail any step.
             causes.retainAll(Set.of(SHARED_HOLDER));
         }
-        if (causes.contains(NO_OWNER_CHECK)) {
+        // After a setup problem, the trial of the owner check may not have run.
+        if (causes.contains(NO_OWNER_CHECK)
+                || report.results().values().stream().anyMatch(CheckResult::isSetupProblem)) {
             causes.removeAll(Set.of(SHARED_OWNER, SEPARATE_DELETE));
         }
         return causes;

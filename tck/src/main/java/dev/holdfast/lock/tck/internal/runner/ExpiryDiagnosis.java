@@ -65,7 +65,7 @@ record ExpiryDiagnosis(String message, @Nullable Duration constant) {
     private static ExpiryDiagnosis neverExpires(Duration kept) {
         return new ExpiryDiagnosis(
                 "the lock never expires: the server still kept it " + seconds(kept) + " after its holder had gone, so a"
-                        + " crash blocks all other clients. Store an expiry with the lock. If the lock has a longer"
+                        + " crash blocks all other clients. Store an expiry with the lock, or check its unit. If the lock has a longer"
                         + " constant expiry, shorten that for the test and declare it with AdapterTck.lease",
                 null);
     }

@@ -25,10 +25,8 @@ public final class AdapterErrors {
             assertNoGrant(ctx, client, held);
             return held;
         });
-        if (!ctx.clock()
-                .await(
-                        call.future(),
-                        Collections.min(List.of(PARTITION, held.duration().dividedBy(2))))) {
+        Duration limit = ctx.hasConstantLease() ? held.remaining().minus(CheckContext.RESPONSE_LIMIT) : PARTITION;
+        if (!ctx.clock().await(call.future(), Collections.min(List.of(PARTITION, limit)))) {
             // In a longer partition, the library's timeout or TCP's would end the call with an error.
             client.resetConnections();
         }

@@ -188,6 +188,11 @@ public final class InterleavingTrial {
     Lease acquire() throws InterruptedException {
         Lease lease = client.assertAcquiresWithin(expiryLimit(ctx), modes.holder(request()), "the lock is unused");
         leases.add(lease);
+        if (ctx.hasConstantLease() && plan.operation() == SweptOperation.RELEASE && plan.rival() == Rival.WAITS) {
+            // A release that is held back for a whole lease would outlive the library's timeout, which is another
+            // condition.
+            ctx.sleep(lease.remaining().minusSeconds(1));
+        }
         return lease;
     }
 
@@ -546,6 +551,10 @@ public final class InterleavingTrial {
             step("the connections of " + client + " were reset");
             lease = next.tryAcquireOrFail(
                     request.waitUpTo(ctx.serverExpiry().plus(ctx.handoffLimit()).plus(ctx.livenessAllowance())));
+        }
+        boolean halfDone = plan.operation() == SweptOperation.ACQUIRE && (plan.index() > 0 || plan.partial());
+        if (lease.isEmpty() && halfDone && ctx.effective().hold() == HoldModel.LEASE) {
+            ctx.conditions().suspect(UsualCause.SEPARATE_EXPIRY);
         }
         Lease granted = lease.orElseThrow(() -> Violation.noProgress(
                 "the lock never expired: %s was not granted %s, although %s sent nothing for %s",

@@ -157,7 +157,7 @@ class ConditionVerdictTest {
         report.add(SWEEP, late);
         assertThat(ConsoleSummary.of(report))
                 .containsPattern("^Mutual exclusion: +passed .*not judged under delayed request")
-                .contains("Not judged under delayed request; otherwise safe under every condition that was tested.");
+                .contains("No violation was found; not judged under delayed request.");
         assertThat(report.verdict()).isEqualTo(Verdict.BAD);
 
         report.add(Reports.check("L9_lateReleaseOfAnExpiredHoldChecksTheOwner"), late);
