@@ -22,7 +22,8 @@ class MySqlSessionSwitchIT {
     /** the proxy switches sessions early, during open or the first acquire. */
     @Test
     void multiplexingDataSourceIsRefused() throws Exception {
-        for (int pinned = 0; pinned < 6; pinned++) {
+        // A new session needs only five statements for a grant, which is valid if all of them are pinned.
+        for (int pinned = 0; pinned < 5; pinned++) {
             DataSource source = new Multiplexer(server.dataSource(), pinned).source();
             LockRefusedException refused = catchThrowableOfType(LockRefusedException.class, () -> {
                 try (LockClient a = open(source)) {
