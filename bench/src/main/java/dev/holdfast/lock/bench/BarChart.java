@@ -27,7 +27,7 @@ final class BarChart {
 
     private static final int WIDTH = 980;
     private static final int MARGIN = 14;
-    private static final int LIBRARY_LEFT = 108;
+    private static final int LIBRARY_LEFT = 117;
     private static final int COLUMNS_LEFT = 280;
     private static final int COLUMN_WIDTH = 234;
     private static final int PLOT_WIDTH = 170;
