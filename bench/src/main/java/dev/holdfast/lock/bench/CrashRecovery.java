@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.logging.LogManager;
 
 /**
  * Measures how long waiters are blocked after a holder's process is killed. One child process holds several locks for
@@ -78,6 +79,7 @@ public final class CrashRecovery {
 
     /** Runs the child process. Holds locks on the servers of each URI until it is killed or input ends. */
     public static void main(String[] args) throws Exception {
+        LogManager.getLogManager().reset();
         List<Peer.Client> clients = new ArrayList<>();
         for (String uri : ChildJvm.arguments()) {
             LockOptions servers = LockOptions.parse(uri);

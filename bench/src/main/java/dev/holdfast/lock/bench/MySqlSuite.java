@@ -70,7 +70,7 @@ final class MySqlSuite implements Suite {
 
     @Override
     public List<Peer> killedHolders() {
-        return List.of(HOLDFAST, GET_LOCK);
+        return List.of(HOLDFAST, LEASE_TABLE, SHEDLOCK, GET_LOCK);
     }
 
     @Override
