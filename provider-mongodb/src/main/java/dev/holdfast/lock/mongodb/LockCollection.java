@@ -96,10 +96,11 @@ final class LockCollection {
         try {
             result = write(database, command).orElseThrow();
         } catch (MongoCommandException e) {
-            if (e.getErrorCode() == DUPLICATE_KEY) {
-                return OptionalLong.empty(); // A concurrent acquire has just created the document.
+            if (e.getErrorCode() != DUPLICATE_KEY) {
+                throw e;
             }
-            throw e;
+            // A concurrent acquire has just created the document, and may have been this owner's earlier request.
+            result = write(database, command).orElseThrow();
         }
         if (result.get("floor") instanceof Number raised && raised.longValue() > floor) {
             knownFloor.accumulateAndGet(raised.longValue(), Math::max);

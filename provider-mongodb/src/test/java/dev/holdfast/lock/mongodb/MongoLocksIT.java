@@ -23,13 +23,16 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.Safety;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.HolderScenario;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -189,6 +192,25 @@ class MongoLocksIT {
                     .hasMessageContaining("10107")
                     .hasMessageNotContaining("set replicaSet");
         }
+    }
+
+    @Test
+    void twoRequestsOfOneOwnerThatBothInsertAreBothGranted() throws Exception {
+        LockCollection locks = new LockCollection("holdfast");
+        locks.acquire(database, "creates the collection", "owner", Duration.ofMinutes(1));
+        Callable<OptionalLong> request = () -> locks.acquire(database, "job", "owner", Duration.ofMinutes(1));
+        String failPoint = "{configureFailPoint: 'hangBeforeUpsertPerformsInsert', mode: '%s'}";
+        int entered = servers.run(servers.primary(), failPoint.formatted("alwaysOn"))
+                .get("count", Number.class)
+                .intValue();
+        var requests = List.of(Background.start(request), Background.start(request));
+        try {
+            servers.run(servers.primary(), """
+                    {waitForFailPoint: 'hangBeforeUpsertPerformsInsert', timesEntered: %d}""".formatted(entered + 2));
+        } finally {
+            servers.run(servers.primary(), failPoint.formatted("off"));
+        }
+        assertThat(requests).allSatisfy(token -> assertThat(token.join()).hasValue(1));
     }
 
     private void failWrites(int times, String failure) throws Exception {
