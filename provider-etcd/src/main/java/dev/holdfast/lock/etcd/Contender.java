@@ -28,6 +28,7 @@ final class Contender {
     private volatile long token;
     private volatile boolean enqueueResponded;
     private volatile boolean enqueueInFlight;
+    private volatile boolean leaseRevoked;
     private volatile @Nullable CompletableFuture<Void> idleEnded;
 
     Contender(
@@ -154,9 +155,17 @@ final class Contender {
         return enqueueResponded || enqueueInFlight;
     }
 
-    /** Gives up the lease for reuse, after which this contender must not revoke it. Returns false if already done. */
+    /** Records that a revocation of the lease may be in flight, which would delete the key of its next user. */
+    void markLeaseRevoked() {
+        leaseRevoked = true;
+    }
+
+    /**
+     * Gives up the lease for reuse, after which this contender must not revoke it. Returns false if the lease has already
+     * been recycled or revoked.
+     */
     boolean recycleLease() {
-        return leaseRecycled.compareAndSet(false, true);
+        return !leaseRevoked && leaseRecycled.compareAndSet(false, true);
     }
 
     boolean isLeaseRecycled() {

@@ -162,6 +162,7 @@ final class ContenderRegistry {
                         new LeasePool.IdleLease(holder.leaseId(), holder.leaseLength(), holder.leaseConfirmedAt()));
             }
         } else if (!holder.isLeaseRecycled()) {
+            holder.markLeaseRevoked();
             leasePool.revokeInBackground(holder.leaseId());
         }
     }

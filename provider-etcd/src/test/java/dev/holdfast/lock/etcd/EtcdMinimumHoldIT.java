@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
@@ -84,6 +85,18 @@ class EtcdMinimumHoldIT extends SingleMemberFixture {
                 .containsExactly(hold.token().orElseThrow());
         assertThat(server.markers(name)).hasSize(1);
         server.evictHolder(name);
+    }
+
+    /** If the revocation of the long lease arrived late, it would delete the key of the lease's next user. */
+    @Test
+    void theLeaseOfAShortenedLockIsNeverReused() throws Exception {
+        LockBackend backend = clients.backend(new EtcdLockProvider(), server.options(""));
+        EtcdHold hold = (EtcdHold) Clients.granted(backend, TestAttempt.of("minimum-released", Duration.ofMinutes(10)));
+        assertThat(hold.expireAfter(MINIMUM, Wait.inMillis(5000))).isTrue();
+        assertThat(hold.check(Wait.inMillis(5000))).isInstanceOf(HoldState.Held.class);
+        assertThat(hold.release(Wait.inMillis(5000))).isEqualTo(ReleaseOutcome.RELEASED);
+        assertThat(server.keysWithPrefix("holdfast/lock/minimum-released")).isEmpty();
+        assertThat(hold.contender().isLeaseRecycled()).isFalse();
     }
 
     @Test
