@@ -223,7 +223,8 @@ public final class LockClient implements AutoCloseable {
      *
      * <pre>{@code
      * LockRequest hourly = LockRequest.of("hourly-report")
-     *         .holdAtLeast(Duration.ofSeconds(20))   // longer than an instance can be late
+     *         .retryFor(Duration.ofSeconds(10))      // outlasts a short outage
+     *         .holdAtLeast(Duration.ofSeconds(30))   // longer than an instance can be late, plus retryFor
      *         .maxHold(Duration.ofMinutes(50));      // longer than the slowest run
      *
      * locks.tryRun(hourly, lease -> report());
@@ -231,7 +232,7 @@ public final class LockClient implements AutoCloseable {
      *
      * <p>The first instance runs the job, and the others skip the tick. {@link LockRequest#holdAtLeast holdAtLeast}
      * keeps a late instance from repeating a quick run, and {@link LockRequest#maxHold maxHold} frees the lock if the
-     * job hangs. Keep both durations below the interval.
+     * job hangs. Keep the durations below the interval.
      *
      * <ul>
      *   <li>Schedule by the wall clock, as cron does. Intervals that count from each instance's start do not tick
@@ -459,6 +460,11 @@ public final class LockClient implements AutoCloseable {
      */
     public void raiseTokensAbove(long floor) throws InterruptedException {
         engine.admin().raiseTokensAbove(floor);
+    }
+
+    /** Returns the {@linkplain LockProvider#scheme() scheme} of this client's provider, such as {@code postgresql}. */
+    public String scheme() {
+        return provider.scheme();
     }
 
     /** Returns the {@linkplain LockOptions#NAMESPACE namespace} of this client's locks. */

@@ -53,7 +53,7 @@ public final class LockRequest {
 
     /**
      * Waits for at most this long while other owners hold the lock. Zero makes one attempt, which may take up to the
-     * operation timeout.
+     * operation timeout, unless the request has {@link #retryFor}.
      *
      * @throws IllegalArgumentException if the wait is negative
      */
@@ -69,6 +69,30 @@ public final class LockRequest {
     /** Waits until the lock is granted, the thread is interrupted, or the client is closed. */
     public LockRequest waitForever() {
         return new LockRequest(spec.withWait(RequestSpec.UNLIMITED));
+    }
+
+    /**
+     * Lets a call that does not wait outlast an outage. The call repeats its request, with the same owner ID, after each
+     * failure that a waiting call would retry. It ends as soon as the lock is granted or busy, and throws the failure once
+     * this time has passed since the call began. The first request always gets the operation timeout. The default is
+     * zero, which makes one attempt.
+     *
+     * <p>For a {@linkplain LockClient#tryRun scheduled job}, lengthen {@link #holdAtLeast} by the same time, because the
+     * retries can make an instance late. <b>If a restart erases the locks</b>, as on a default Redis, an instance that
+     * retries through it can repeat a job that another instance has just run.
+     *
+     * <p>A call that waits retries until its wait ends anyway. The acquire call throws {@link IllegalArgumentException}
+     * if that wait is shorter than this time, or if the call requests several locks or one of several {@link #permits}.
+     *
+     * @throws IllegalArgumentException if the time is negative
+     */
+    public LockRequest retryFor(Duration time) {
+        long nanos = Durations.nanos(time);
+        if (nanos < 0) {
+            throw new IllegalArgumentException(
+                    "retryFor must not be negative, but is " + time + "; use zero for a single attempt");
+        }
+        return new LockRequest(spec.withRetry(nanos));
     }
 
     /**
@@ -112,9 +136,9 @@ public final class LockRequest {
      * has passed, including other callers of this client.
      *
      * <p><b>If the client closes earlier</b>, it leaves the rest of that time to the server. If the process exits instead,
-     * or the backend cannot set the lock's expiry, a server that expires leases ({@link HoldModel#LEASE}) keeps the lock
-     * until its lease ends; a shorter lease is extended to the minimum hold time. Where a session or a connection holds
-     * the lock, the lock ends with it, usually earlier.
+     * a server that expires leases ({@link HoldModel#LEASE}) keeps the lock until its lease ends. A shorter lease is
+     * therefore extended to the minimum hold time, and a longer one is cut to about that time after the release, if the
+     * backend can. Where a session or a connection holds the lock, the lock ends with it, usually earlier.
      *
      * <p>The minimum also applies if the lease expires, but not if the lock is revoked or the acquire call throws. A
      * reentrant lease has the minimum of the outer lease. If {@link #fixedLease} or {@link #maxHold} is shorter than the

@@ -34,7 +34,7 @@ import java.lang.annotation.Target;
  *
  * <pre>{@code
  * @Scheduled(cron = "0 0 * * * *", zone = "UTC")
- * @DistributedLock(name = "hourly-report", skipIfBusy = true, holdAtLeast = "20s", maxHold = "50m")
+ * @DistributedLock(name = "hourly-report", skipIfBusy = true, retryFor = "10s", holdAtLeast = "30s", maxHold = "50m")
  * public void sendReport() {
  *     report();
  * }
@@ -110,6 +110,13 @@ public @interface DistributedLock {
 
     /** How long to wait for the lock. The default is 10 s, or zero with {@link #skipIfBusy}. */
     String waitUpTo() default "";
+
+    /**
+     * How long a call that does not wait {@linkplain dev.holdfast.lock.LockRequest#retryFor retries during an outage}. A
+     * busy lock still ends the call at once. The method needs one name, and no wait or {@link #permits}. For a scheduled
+     * job, lengthen {@link #holdAtLeast} by the same time.
+     */
+    String retryFor() default "";
 
     /** The lease, which is renewed while the lock is held. The default is 30 s. */
     String lease() default "";

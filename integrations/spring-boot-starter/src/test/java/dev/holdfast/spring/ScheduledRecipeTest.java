@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.memory.MemoryLockProvider;
 import dev.holdfast.lock.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
@@ -67,15 +66,13 @@ class ScheduledRecipeTest {
     }
 
     @Test
-    void onlyTheVariantWithAWaitKeepsItsTickThroughARestart() throws Exception {
+    void keepsItsTickThroughARestart() throws Exception {
         time.run(() -> {
-            try (var plain = start(runs::incrementAndGet);
-                    var waiting = startWaiting("30s")) {
+            try (var instance = start(runs::incrementAndGet)) {
                 server.kill();
                 time.schedule(
                         server::start, time.nanoTime() + Duration.ofSeconds(5).toNanos());
-                assertThatThrownBy(() -> tick(plain)).isInstanceOf(LockUnavailableException.class);
-                tick(waiting);
+                tick(instance);
             }
             return null;
         });
@@ -83,11 +80,11 @@ class ScheduledRecipeTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"30s, 15, 1", "20s, 15, 2", "20s, 0, 1", "'', 0, 2"})
-    void aLaterContextRunsAgainIfItsWaitOutlastsTheHold(String hold, int secondsLate, int expected) throws Exception {
+    @CsvSource({"30s, 25, 1", "20s, 25, 2", "'', 0, 2"})
+    void aLaterContextRunsAgainOnlyAfterTheHold(String hold, int secondsLate, int expected) throws Exception {
         time.run(() -> {
             for (int i = 0; i < 2; i++) {
-                try (var instance = startWaiting(hold)) {
+                try (var instance = startWithHold(hold)) {
                     tick(instance);
                 }
                 time.sleep(Duration.ofSeconds(secondsLate));
@@ -97,10 +94,10 @@ class ScheduledRecipeTest {
         assertThat(runs).hasValue(expected);
     }
 
-    /** The variant of docs/patterns.md, with a placeholder for the minimum hold. */
+    /** The recipe, with a placeholder for the minimum hold. */
     @EnableScheduling
-    static class WaitingReport extends HourlyReport {
-        WaitingReport(Reports reports) {
+    static class ConfigurableReport extends HourlyReport {
+        ConfigurableReport(Reports reports) {
             super(reports);
         }
 
@@ -109,16 +106,16 @@ class ScheduledRecipeTest {
         @DistributedLock(
                 name = "report",
                 skipIfBusy = true,
-                waitUpTo = "10s",
-                holdAtLeast = "${jobs.hold:20s}",
+                retryFor = "10s",
+                holdAtLeast = "${jobs.hold:30s}",
                 maxHold = "50m")
         public void send() throws InterruptedException {
             super.send();
         }
     }
 
-    private AnnotationConfigApplicationContext startWaiting(String hold) {
-        return start(WaitingReport.class, runs::incrementAndGet, Map.of("jobs.hold", hold));
+    private AnnotationConfigApplicationContext startWithHold(String hold) {
+        return start(ConfigurableReport.class, runs::incrementAndGet, Map.of("jobs.hold", hold));
     }
 
     private AnnotationConfigApplicationContext start(HourlyReport.Reports reports) {

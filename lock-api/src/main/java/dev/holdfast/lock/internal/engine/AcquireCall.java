@@ -86,7 +86,7 @@ public final class AcquireCall {
     }
 
     public RetryPolicy newRetryPolicy() {
-        return new RetryPolicy(config.time(), config.operationTimeout(), startedAt, waitNanos);
+        return new RetryPolicy(config.time(), config.operationTimeout(), startedAt, waitNanos, request.retryNanos());
     }
 
     /** Runs the call on the current thread. Returns the lease, or null if the lock stayed busy. */
@@ -156,7 +156,7 @@ public final class AcquireCall {
     }
 
     private @Nullable Pause begin() throws InterruptedException {
-        OpenBackend connection = engine.connect(startedAt, waitNanos);
+        OpenBackend connection = engine.connect(this::newRetryPolicy);
         connection.guarantees().requireMet();
         if (Thread.interrupted()) {
             throw new InterruptedException();

@@ -11,6 +11,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -86,10 +87,10 @@ final class Connector {
         return connection;
     }
 
-    /** Returns the connection. If there is none yet, retries like an acquire that began at {@code startedAt}. */
-    OpenBackend await(long startedAt, long waitNanos) throws InterruptedException {
+    /** Returns the connection. If there is none yet, retries by a new policy. */
+    OpenBackend await(Supplier<RetryPolicy> retries) throws InterruptedException {
         OpenBackend open = connection;
-        return open != null ? open : connect(new RetryPolicy(time, config.operationTimeout(), startedAt, waitNanos));
+        return open != null ? open : connect(retries.get());
     }
 
     @SuppressWarnings("ReferenceEquality") // each attempt has its own future

@@ -4,6 +4,7 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
+import dev.holdfast.lock.internal.engine.request.RetryPolicy;
 import dev.holdfast.lock.internal.engine.state.LockTable;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
@@ -112,6 +113,9 @@ public final class LockAdmin {
         if (table.isClosed()) {
             throw EngineErrors.clientClosed(config);
         }
-        return connector.await(config.time().nanoTime(), 0).backend();
+        long now = config.time().nanoTime();
+        return connector
+                .await(() -> new RetryPolicy(config.time(), config.operationTimeout(), now, 0))
+                .backend();
     }
 }

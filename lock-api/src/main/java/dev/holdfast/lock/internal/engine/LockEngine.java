@@ -22,6 +22,7 @@ import dev.holdfast.lock.internal.config.SpiLevel;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.internal.engine.request.RetryPolicy;
 import dev.holdfast.lock.internal.engine.semaphore.Semaphores;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
@@ -44,6 +45,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -264,6 +266,7 @@ public final class LockEngine implements Semaphores.Engine {
         if (isClosedFor(request, Thread.currentThread())) {
             throw EngineErrors.clientClosed(config);
         }
+        request.requireWaitCoversRetries(waitNanos);
         return new AcquireCall(this, request, waitNanos, style).run();
     }
 
@@ -334,8 +337,8 @@ public final class LockEngine implements Semaphores.Engine {
     }
 
     /** Returns the connection, and waits for a lazy client's within the limit of a call. */
-    OpenBackend connect(long startedAt, long waitNanos) throws InterruptedException {
-        return connector.await(startedAt, waitNanos);
+    OpenBackend connect(Supplier<RetryPolicy> retries) throws InterruptedException {
+        return connector.await(retries);
     }
 
     /**

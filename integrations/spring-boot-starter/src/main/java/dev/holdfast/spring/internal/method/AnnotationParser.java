@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
@@ -57,14 +58,29 @@ final class AnnotationParser {
                 .flatMap(each -> duration("waitUpTo", each.waitUpTo(), LockRequest::waitUpTo).stream())
                 .min(Comparator.naturalOrder())
                 .orElse(skipIfBusy ? Duration.ZERO : DEFAULT_WAIT);
+        Duration retry = common(
+                "retryFor",
+                each -> duration("retryFor", each.retryFor(), LockRequest::retryFor)
+                        .orElse(Duration.ZERO));
+        Assert.isTrue(
+                retry.isZero() || wait.isZero(),
+                "retryFor is for calls that do not wait; remove it, or set skipIfBusy = true without waitUpTo");
+        Assert.isTrue(
+                retry.isZero() || permits == 1, "retryFor does not support permits; use waitUpTo, which also retries");
         MethodSettings settings = new MethodSettings(
                 locks(permits, log),
                 wait,
+                retry,
                 skipIfBusy,
                 permits,
                 common("fenced", DistributedLock::fenced),
                 onCancel,
                 client);
+        settings.checkNameCount((int) annotations.stream()
+                .flatMap(each -> Stream.of(each.name()))
+                .map(this::resolve)
+                .distinct()
+                .count());
         if (settings.fenced()) {
             checkFenced(settings);
         }
@@ -99,7 +115,6 @@ final class AnnotationParser {
                 locks.add(new NamedLock(parser.parse(log::warn), annotation.shared(), lease, minimum, maximum));
             }
         }
-        MethodSettings.requireOneNameForPermits(permits, durationsByName.size());
         return locks;
     }
 

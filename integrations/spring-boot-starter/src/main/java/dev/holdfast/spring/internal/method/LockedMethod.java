@@ -58,9 +58,10 @@ public final class LockedMethod {
             throw new IllegalArgumentException(
                     "The name of " + describe(method) + " is an empty collection; a call needs at least one lock");
         }
-        MethodSettings.requireOneNameForPermits(permits(), byName.size());
+        settings.checkNameCount(byName.size());
         return byName.entrySet().stream()
-                .map(each -> each.getValue().request(each.getKey()).waitUpTo(settings.waitUpTo()))
+                .map(each -> each.getValue().request(each.getKey()))
+                .map(request -> request.waitUpTo(settings.waitUpTo()).retryFor(settings.retryFor()))
                 .map(request -> permits() > 1 ? request.permits(permits()) : request)
                 .toList();
     }

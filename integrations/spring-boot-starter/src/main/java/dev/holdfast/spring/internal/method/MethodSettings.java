@@ -12,6 +12,7 @@ import java.util.List;
 record MethodSettings(
         List<NamedLock> locks,
         Duration waitUpTo,
+        Duration retryFor,
         boolean skipIfBusy,
         int permits,
         boolean fenced,
@@ -21,7 +22,12 @@ record MethodSettings(
         return locks.stream().anyMatch(NamedLock::shared);
     }
 
-    static void requireOneNameForPermits(int permits, int names) {
+    /** Throws if an attribute does not support this number of distinct names. */
+    void checkNameCount(int names) {
+        if (!retryFor.isZero() && names > 1) {
+            throw new IllegalArgumentException(
+                    "retryFor needs one name, but name has " + names + " values; use waitUpTo, which also retries");
+        }
         if (permits > 1 && names > 1) {
             throw new IllegalArgumentException("permits = " + permits + " needs one name, but name has " + names
                     + " values; take the other locks in a nested method");

@@ -424,7 +424,10 @@ public final class AcquireOperation extends Repairable implements Operation {
 
     private State evaluate() {
         table.recordResponse(entry(), attempt, retries.failure());
-        if (!table.isClosed() && (!attempt.mayQueue() || Deadlines.hasPassed(time, deadline))) {
+        // Without a wait, only a failed request is repeated. After an expired grant, the call's own lock would seem
+        // busy.
+        boolean mayRepeat = attempt.mayQueue() || result == null;
+        if (!table.isClosed() && (!mayRepeat || Deadlines.hasPassed(time, deadline))) {
             return endWait(retries.failure());
         }
         if (result instanceof AcquireResult.Busy || result instanceof AcquireResult.Queued) {

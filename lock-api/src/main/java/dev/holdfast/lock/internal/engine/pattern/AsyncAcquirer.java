@@ -118,6 +118,7 @@ public final class AsyncAcquirer {
             CompletableFuture<?> result,
             Consumer<@Nullable Lease> onOutcome) {
         request.requireConsistent();
+        request.requireWaitCoversRetries(waitNanos);
         if (style == AcquireCall.Style.ASYNC && request.reentrant() && request.explicitOwner() == null) {
             throw request.contradiction(
                     "reentrant()", "an asynchronous call", "no thread owns such a call, so use owner()");

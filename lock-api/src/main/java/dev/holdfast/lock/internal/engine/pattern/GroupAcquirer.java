@@ -154,6 +154,9 @@ public final class GroupAcquirer {
         for (RequestSpec request : requests) {
             request.requireConsistent();
             request.requireNoPermits("acquireAll()", "acquire the permit separately");
+            if (request.retryNanos() > 0 && requests.size() > 1) {
+                throw request.contradiction("retryFor()", "other locks", "use waitUpTo(), which also retries");
+            }
             RequestSpec other = byName.put(request.name(), request);
             if (other != null && !other.equals(request)) {
                 throw new IllegalArgumentException(

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the lock name
  * @param waitNanos the wait limit, or {@link #DEFAULT_WAIT} if the request sets none
+ * @param retryNanos how long a call without a wait retries after failures, or zero
  * @param explicitLease the requested lease, or null if the request sets none
  * @param renewed whether the lease is renewed in the background
  * @param maxHoldNanos the maximum hold time, or {@link #UNLIMITED}
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 public record RequestSpec(
         String name,
         long waitNanos,
+        long retryNanos,
         @Nullable Duration explicitLease,
         boolean renewed,
         long maxHoldNanos,
@@ -48,12 +50,17 @@ public record RequestSpec(
 
     /** Returns a request with default values. */
     public static RequestSpec of(String name) {
-        return new RequestSpec(name, DEFAULT_WAIT, null, true, UNLIMITED, 0, false, null, false, "", 0, 0, false);
+        return new RequestSpec(name, DEFAULT_WAIT, 0, null, true, UNLIMITED, 0, false, null, false, "", 0, 0, false);
     }
 
     /** Returns a copy with this wait limit. */
     public RequestSpec withWait(long nanos) {
         return with(copy -> copy.waitNanos = Math.min(nanos, UNLIMITED));
+    }
+
+    /** Returns a copy with this retry time. */
+    public RequestSpec withRetry(long nanos) {
+        return with(copy -> copy.retryNanos = Math.min(nanos, UNLIMITED));
     }
 
     /** Returns a copy with this lease. */
@@ -155,6 +162,19 @@ public record RequestSpec(
         if (reentrant) {
             requireNoPermits(explicitOwner == null ? "reentrant()" : "owner()", "pass the lease on instead");
         }
+        if (retryNanos > 0 && permits > 1) {
+            requireNoPermits("retryFor()", "use waitUpTo(), which also retries");
+        }
+    }
+
+    /** Throws if the call's wait, which limits its retries, would end before the retry time. */
+    public void requireWaitCoversRetries(long callWaitNanos) {
+        if (callWaitNanos > 0 && callWaitNanos < retryNanos) {
+            throw contradiction(
+                    "retryFor()",
+                    "the shorter wait of " + Durations.show(Duration.ofNanos(callWaitNanos)),
+                    "a call that waits retries only until its wait ends, so lengthen waitUpTo() or set it to zero");
+        }
     }
 
     /** Throws if the request has permits, which the other setting or method does not support. */
@@ -193,6 +213,7 @@ public record RequestSpec(
     private final class Copy {
         String name = name();
         long waitNanos = waitNanos();
+        long retryNanos = retryNanos();
 
         @Nullable
         Duration explicitLease = explicitLease();
@@ -215,6 +236,7 @@ public record RequestSpec(
             return new RequestSpec(
                     name,
                     waitNanos,
+                    retryNanos,
                     explicitLease,
                     renewed,
                     maxHoldNanos,

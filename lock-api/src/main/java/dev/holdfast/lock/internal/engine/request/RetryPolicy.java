@@ -37,6 +37,7 @@ public final class RetryPolicy {
     private final long waitDeadline;
     private final long firstResponseDeadline;
     private final long waitNanos;
+    private final long limitNanos;
 
     private boolean requested;
     private long lastResponseAt;
@@ -44,9 +45,15 @@ public final class RetryPolicy {
     private @Nullable BackendException failure;
 
     public RetryPolicy(TimeSource time, long operationTimeout, long startedAt, long waitNanos) {
+        this(time, operationTimeout, startedAt, waitNanos, 0);
+    }
+
+    /** Creates a policy in which the retry time takes the place of a zero wait, but only for failures (rule X2). */
+    public RetryPolicy(TimeSource time, long operationTimeout, long startedAt, long waitNanos, long retryNanos) {
         this.time = time;
         this.operationTimeout = operationTimeout;
-        this.waitDeadline = startedAt + waitNanos;
+        this.limitNanos = waitNanos > 0 ? waitNanos : retryNanos;
+        this.waitDeadline = startedAt + limitNanos;
         this.waitNanos = waitNanos;
         this.firstResponseDeadline =
                 isShortWait() ? Deadlines.later(graceDeadline(), startedAt + operationTimeout) : graceDeadline();
@@ -67,7 +74,7 @@ public final class RetryPolicy {
 
     /** Returns whether the latest failure shows an outage that a call without a limit would never report. */
     public boolean isUnreportedOutage() {
-        return waitNanos == RequestSpec.UNLIMITED && consecutiveFailures == FAILURES_BEFORE_WARNING;
+        return limitNanos == RequestSpec.UNLIMITED && consecutiveFailures == FAILURES_BEFORE_WARNING;
     }
 
     public long waitDeadline() {
@@ -124,9 +131,9 @@ public final class RetryPolicy {
         return waitDeadline + GRACE;
     }
 
-    /** Returns the deadline for an acquire request. A call that does not wait gets the whole operation timeout. */
+    /** Returns the deadline for an acquire request. Without a wait, the first gets the whole operation timeout. */
     public long requestDeadline(boolean waiting, long now) {
-        if (!waiting) {
+        if (!waiting && !requested) {
             return now + operationTimeout;
         }
         // A late first request gets the whole grace period; a late retry gets only what is left of it.
