@@ -128,7 +128,7 @@ class HoldAtLeastTest extends VirtualTimeTestBase {
     @Test
     void nothingIsRenewedAfterTheRelease() throws Exception {
         timed(() -> {
-            try (LockClient client = plain(link);
+            try (LockClient client = open();
                     LockClient other = other()) {
                 client.acquire(JOB).close();
                 // As if the process had ended.
@@ -305,6 +305,23 @@ class HoldAtLeastTest extends VirtualTimeTestBase {
                 assertThat(server.isHeld("holdfast", "x")).isFalse();
             }
         });
+    }
+
+    @Test
+    void closingKeepsASessionThatLacksOnlyTheRetryTime() throws Exception {
+        provider.hold = granted -> new ScriptedProvider.ScriptedHold(granted) {
+            @Override
+            public boolean expireAfter(Duration remaining, long deadline) {
+                return remaining.compareTo(s(25)) <= 0;
+            }
+        };
+        timed(() -> {
+            try (LockClient client = openWithSessions()) {
+                client.tryRun(X.retryFor(s(10)).holdAtLeast(s(30)), lease -> {});
+            }
+            assertThat(server.isHeld("holdfast", "x")).isTrue();
+        });
+        assertThat(warnings).singleElement().asString().contains("ends with its session");
     }
 
     @Test

@@ -91,6 +91,7 @@ class ScriptedProvider implements LockProvider {
     volatile @Nullable BackendException openFailure;
     volatile int contenders = 1;
     volatile boolean scopeServer;
+    volatile boolean shortensLeases;
     /** The upper limit for {@link LockBackend#certain}. */
     volatile Duration certain = Duration.ofDays(1000);
 
@@ -202,6 +203,11 @@ class ScriptedProvider implements LockProvider {
             abandoned.incrementAndGet();
             var unused = beforeAbandon.response(backend, attempt, deadline);
             return backend.abandon(attempt, deadline);
+        }
+
+        @Override
+        public boolean shortensLeases() {
+            return shortensLeases;
         }
 
         @Override

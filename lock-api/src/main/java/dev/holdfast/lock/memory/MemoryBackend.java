@@ -41,6 +41,11 @@ final class MemoryBackend implements LockBackend, ReleaseSignals, HandOver, Insp
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return observed;
     }

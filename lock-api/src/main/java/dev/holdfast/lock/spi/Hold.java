@@ -36,7 +36,8 @@ public interface Hold {
     /**
      * Makes the server free the lock no earlier than {@code remaining} from now, and as soon after that as it can, if
      * this acquisition still owns it. A closing client calls this in place of {@link #release} for a lock whose minimum
-     * hold time has not passed. The lock must outlast {@link LockBackend#close()}.
+     * hold time has not passed. The lock must outlast {@link LockBackend#close()}. An open client calls this method
+     * only if the backend {@linkplain LockBackend#shortensLeases() allows it}.
      *
      * @return false if the backend cannot do this; nothing is changed then
      */

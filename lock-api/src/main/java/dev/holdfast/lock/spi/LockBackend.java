@@ -89,6 +89,15 @@ public interface LockBackend {
         return 1;
     }
 
+    /**
+     * Returns whether a client that stays open may shorten a lease with {@link Hold#expireAfter}, so that a released lock
+     * ends with its minimum hold time even if the process dies. The hold must then remain usable for everything except a
+     * renewal. The client asks only a backend whose server expires leases.
+     */
+    default boolean shortensLeases() {
+        return false;
+    }
+
     /** Identifies the token sequence of a lock. Locks with the same number share one increasing sequence. */
     default int tokenSeries(String name) {
         return 0;

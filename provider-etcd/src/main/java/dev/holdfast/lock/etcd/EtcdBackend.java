@@ -54,6 +54,11 @@ final class EtcdBackend implements LockBackend, QueueNext, RenewTogether, Inspec
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return probe.observed();
     }

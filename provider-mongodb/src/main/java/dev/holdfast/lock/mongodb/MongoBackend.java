@@ -87,6 +87,11 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return probes.observed();
     }

@@ -83,6 +83,11 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return monitor.observed();
     }

@@ -73,6 +73,11 @@ sealed class RedisBackend implements LockBackend, ReleaseSignals, RenewTogether,
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return monitor.observed();
     }

@@ -98,6 +98,11 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return lookout.observed();
     }

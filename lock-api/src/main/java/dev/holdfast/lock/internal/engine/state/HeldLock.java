@@ -167,7 +167,7 @@ public final class HeldLock extends Repairable {
         return wasClosedUnderBody() && hasHandle(LeaseHandle::hasRunningBody);
     }
 
-    boolean wasReleased() {
+    public boolean wasReleased() {
         return state == State.RELEASED;
     }
 

@@ -46,6 +46,11 @@ public final class LeaseValidity {
         validUntil = Deadlines.earlier(endAllowingForDrift(confirmedAt, backend.certain(lease)), hardLimit);
     }
 
+    /** Records that the server has shortened the lease of a released lock. */
+    public void shortenTo(long instant) {
+        validUntil = instant;
+    }
+
     public long validUntil() {
         return validUntil;
     }

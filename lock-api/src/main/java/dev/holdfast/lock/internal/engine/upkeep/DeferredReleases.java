@@ -11,11 +11,13 @@ import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
+import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -24,16 +26,22 @@ import java.util.function.Consumer;
  * Keeps locks taken whose holds ended before their minimum hold time.
  *
  * <p>A server that expires leases keeps such a lock by itself, even if this process exits, because the lease covers the
- * minimum hold time. The client only checks occasionally whether the lock was revoked. Where a session or a connection
- * holds the lock, the client keeps renewing it.
+ * minimum hold time. The client shortens a longer lease, which would block the next tick of a job if this process died,
+ * and then only checks occasionally whether the lock was revoked. Where a session or a connection holds the lock, the
+ * client keeps renewing it.
  */
 final class DeferredReleases {
     private static final int THREADS = 4;
     private static final long CHECK_INTERVAL = Duration.ofSeconds(10).toNanos();
+    /** How long a shortened lease outlasts the minimum hold time, so that the release, which wakes waiters, comes first. */
+    private static final long MIN_MARGIN = Duration.ofMillis(500).toNanos();
+    /** The least shortening that is worth a request. */
+    private static final long MIN_SHORTENING = Duration.ofSeconds(1).toNanos();
 
     private final EngineConfig config;
     private final TimeSource time;
     private final boolean keptByServer;
+    private final boolean shortensLeases;
     private final Consumer<HeldLock> free;
     private final MaintenanceLoop loop;
     private final BoundedExecutor executor;
@@ -44,10 +52,16 @@ final class DeferredReleases {
     private volatile boolean closed;
 
     /** @param free frees a lock on the server and locally; may block */
-    DeferredReleases(EngineConfig config, HoldModel holdModel, MaintenanceLoop loop, Consumer<HeldLock> free) {
+    DeferredReleases(
+            EngineConfig config,
+            LockBackend backend,
+            HoldModel holdModel,
+            MaintenanceLoop loop,
+            Consumer<HeldLock> free) {
         this.config = config;
         this.time = config.time();
         this.keptByServer = holdModel == HoldModel.LEASE;
+        this.shortensLeases = keptByServer && backend.shortensLeases();
         this.loop = loop;
         this.free = free;
         this.executor = new BoundedExecutor(time, THREADS);
@@ -67,6 +81,10 @@ final class DeferredReleases {
      *     or the client is closed
      */
     boolean defer(HeldLock lock) {
+        return defer(lock, true);
+    }
+
+    private boolean defer(HeldLock lock, boolean justEnded) {
         if (!lock.claimMinimumHold() || closed) {
             return false;
         }
@@ -77,7 +95,11 @@ final class DeferredReleases {
             return !deferred.remove(lock);
         }
         try {
-            scheduleStep(lock);
+            if (justEnded && needsShortening(lock)) {
+                executor.execute(() -> step(lock));
+            } else {
+                scheduleStep(lock);
+            }
         } catch (Throwable e) {
             if (deferred.remove(lock)) {
                 throw e;
@@ -107,16 +129,16 @@ final class DeferredReleases {
                 ? Deadlines.later(lock.minimumHoldUntil(), lock.validity().validUntil())
                 : lock.minimumHoldUntil();
         Duration remaining = Duration.ofNanos(Math.max(1, until - time.nanoTime()));
-        boolean keptForBody = false;
+        boolean keptInPart = false;
         String reason = "the backend cannot set its expiry";
         try {
             if (lock.hold().expireAfter(remaining, deadline)) {
                 return true;
             }
             // A session that cannot last for the minimum hold time may still last for the body's lease.
-            keptForBody = hasBody
-                    && hasMinimum
-                    && lock.hold().expireAfter(lock.remaining().plusNanos(1), deadline);
+            keptInPart = hasMinimum
+                    && ((hasBody && lock.hold().expireAfter(lock.remaining().plusNanos(1), deadline))
+                            || leaveWithoutRetryTime(lock, deadline));
         } catch (BackendException | RuntimeException e) {
             reason = EngineErrors.describe(e);
         } catch (InterruptedException e) {
@@ -124,20 +146,28 @@ final class DeferredReleases {
             reason = "the thread was interrupted";
         }
         if (hasMinimum) {
-            warnAboutMinimumHold(lock, reason);
+            warnAboutMinimumHold(lock, reason, keptInPart);
         }
-        return keptByServer || keptForBody;
+        return keptByServer || keptInPart;
+    }
+
+    /** A job adds its retry time to its minimum hold time, which must not cost it a session that covers the rest. */
+    private boolean leaveWithoutRetryTime(HeldLock lock, long deadline) throws BackendException, InterruptedException {
+        long retryNanos = lock.attempt().caller().request().retryNanos();
+        long rest = Math.max(1, lock.minimumHoldUntil() - time.nanoTime() - retryNanos);
+        return !keptByServer && retryNanos > 0 && lock.hold().expireAfter(Duration.ofNanos(rest), deadline);
     }
 
     /** Only the first lock gets a warning, because the others have the same cause and remedy. */
-    private void warnAboutMinimumHold(HeldLock lock, String reason) {
+    private void warnAboutMinimumHold(HeldLock lock, String reason, boolean keptInPart) {
+        String sessionOutcome = keptInPart ? "The lock ends with its session" : "The lock is released early";
         Duration remaining = Duration.ofNanos(Math.max(1, lock.minimumHoldUntil() - time.nanoTime()));
         Log.LOGGER.log(
                 warnedAtClose.getAndSet(true) ? System.Logger.Level.DEBUG : System.Logger.Level.WARNING,
                 "The client is closing with " + Durations.show(remaining)
                         + " left of the minimum hold time (holdAtLeast) of lock "
                         + lock + ", but " + reason + ". "
-                        + (keptByServer ? "The lock stays taken until its lease expires" : "The lock is released early")
+                        + (keptByServer ? "The lock stays taken until its lease expires" : sessionOutcome)
                         + ". The same applies to other such locks; keep the client open for that time to avoid this");
     }
 
@@ -163,12 +193,56 @@ final class DeferredReleases {
             return;
         }
         try {
-            if (isLost(lock) || !defer(lock)) {
+            boolean lost = !tryShorten(lock) && needsConfirmation(lock) && isLost(lock);
+            if (lost || !defer(lock, false)) {
                 free.accept(lock);
             }
         } catch (Throwable e) {
             loop.repair(lock);
         }
+    }
+
+    private boolean needsShortening(HeldLock lock) {
+        return shortensLeases
+                && lock.wasReleased()
+                && lock.claimMinimumHold()
+                && (lock.renewalInFlight() != null
+                        || lock.validity().validUntil() - shortenedExpiry(lock) > MIN_SHORTENING);
+    }
+
+    /** Allows 1% for the drift of the server's clock, as {@code LeaseValidity} does. */
+    private static long shortenedExpiry(HeldLock lock) {
+        return lock.minimumHoldUntil()
+                + Math.max(MIN_MARGIN, lock.attempt().minimumHold().toNanos() / 100);
+    }
+
+    /** Shortens the lease if it is too long, and returns whether it did. After a failure, the next step tries again. */
+    private boolean tryShorten(HeldLock lock) {
+        if (!needsShortening(lock)) {
+            return false;
+        }
+        try {
+            // A renewal that arrived later would restore the long lease.
+            CompletableFuture<Void> renewal = lock.renewalInFlight();
+            if (renewal != null && !time.await(renewal, config.operationDeadline())) {
+                return false;
+            }
+            long expiry = shortenedExpiry(lock);
+            Duration remaining = Duration.ofNanos(Math.max(1, expiry - time.nanoTime()));
+            boolean shortened = lock.hold().expireAfter(remaining, config.operationDeadline());
+            if (shortened) {
+                lock.validity().shortenTo(expiry - MIN_MARGIN / 2);
+            }
+            return shortened;
+        } catch (Throwable e) {
+            Log.LOGGER.log(System.Logger.Level.DEBUG, () -> "Cannot shorten the lease of released lock " + lock, e);
+            return false;
+        }
+    }
+
+    /** Returns false if a released lease is about to be freed, because that request detects a loss too. */
+    private boolean needsConfirmation(HeldLock lock) {
+        return !shortensLeases || !lock.wasReleased() || lock.claimMinimumHold();
     }
 
     /** Checks or renews the lock on the server. */

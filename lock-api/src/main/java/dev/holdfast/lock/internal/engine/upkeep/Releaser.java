@@ -65,7 +65,7 @@ public final class Releaser implements HoldFinisher {
         this.renewer = renewer;
         this.cleanup = cleanup;
         this.gaps = gaps;
-        this.deferred = new DeferredReleases(config, holdModel, loop, lock -> free(lock, true));
+        this.deferred = new DeferredReleases(config, backend, holdModel, loop, lock -> free(lock, true));
     }
 
     /** Returns the lease to request, which may have to cover the minimum hold time. */

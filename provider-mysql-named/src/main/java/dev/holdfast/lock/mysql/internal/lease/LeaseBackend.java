@@ -205,6 +205,11 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     }
 
     @Override
+    public boolean shortensLeases() {
+        return true;
+    }
+
+    @Override
     public Observed observed() {
         return database.observed();
     }
