@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * limit. If the lease does not last until the new limit, the extension takes a further lock, and throws a
  * {@link dev.holdfast.lock.LockException} if the server does not respond. The client logs every lost lock. Times
  * count from the grant on the monotonic clock. This class is thread-safe.
+ *
+ * <p>During an outage, {@link #lock} retries for half of {@code lockAtLeastFor}, and for at most 15 s, unless a restart of
+ * the servers erases their locks.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
     static final System.Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
@@ -77,14 +80,19 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             timer.prestartCoreThread();
         }
         LockRequest request = LockRequest.of(configuration.getName()).awaitOnClose();
-        if (!configuration.getLockAtLeastFor().isZero()) {
-            request = request.holdAtLeast(configuration.getLockAtLeastFor());
-        }
+        StartRetries retries = new StartRetries(client, configuration.getLockAtLeastFor());
         try {
-            Optional<Lease> lease = acquire(request, configuration.getLockAtMostFor());
+            if (!configuration.getLockAtLeastFor().isZero()) {
+                request = request.holdAtLeast(configuration.getLockAtLeastFor());
+                // An instance that found the extension only after its grant would block the task for lockAtLeastFor.
+                if (retries.repeat(new ExtensionLocks(client, request.name())::isAnyTaken)) {
+                    return Optional.empty();
+                }
+            }
+            Optional<Lease> lease = acquire(request.retryFor(retries.remaining()), configuration.getLockAtMostFor());
             return lease.isEmpty()
                     ? Optional.empty()
-                    : TaskLease.start(client, lease.get())
+                    : TaskLease.start(client, lease.get(), retries)
                             .map(task -> new TimedLock(task, configuration, Duration.ZERO));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -179,8 +187,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         @Override
         protected void doUnlock() {
             long delay = releaseNotBefore - System.nanoTime();
-            if (end() && delay > 0) {
-                task.holdAtLeast(Duration.ofNanos(delay));
+            if (end() && delay > 0 && !task.storeMinimumHold(Duration.ofNanos(delay))) {
                 var unused = timer.schedule(task::release, releaseNotBefore - System.nanoTime(), TimeUnit.NANOSECONDS);
             } else {
                 task.release();

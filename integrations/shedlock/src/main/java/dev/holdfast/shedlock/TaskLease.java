@@ -32,11 +32,11 @@ final class TaskLease {
     }
 
     /** Takes over the lease of a main lock, or releases it if an earlier run still holds an extension. */
-    static Optional<TaskLease> start(LockClient client, Lease main) throws InterruptedException {
+    static Optional<TaskLease> start(LockClient client, Lease main, StartRetries retries) throws InterruptedException {
         boolean started = false;
         try {
             TaskLease task = new TaskLease(client, main);
-            if (task.extensions.isAnyTaken()) {
+            if (retries.repeat(task.extensions::isAnyTaken)) {
                 return Optional.empty();
             }
             task.leases.add(main);
@@ -131,11 +131,16 @@ final class TaskLease {
         }
     }
 
-    /** Leaves the rest of an extension's {@code lockAtLeastFor} to the server, so that it outlasts this client. */
-    void holdAtLeast(Duration time) {
+    /**
+     * Leaves the rest of an extension's {@code lockAtLeastFor} to the server, so that it outlasts this client. Returns
+     * whether the task's own leases may be released now, by the rule of {@link ExtensionLocks}.
+     */
+    boolean storeMinimumHold(Duration time) {
         try {
             if (isHeld()) {
-                extensions.acquire(request -> request.holdAtLeast(time)).ifPresent(Lease::close);
+                Optional<Lease> minimum = extensions.acquire(request -> request.holdAtLeast(time));
+                minimum.ifPresent(Lease::close);
+                return minimum.isPresent() && main.isHeld();
             }
         } catch (LockException | IllegalStateException | IllegalArgumentException e) {
             HoldfastLockProvider.LOG.log(
@@ -143,6 +148,7 @@ final class TaskLease {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        return false;
     }
 
     /** Releases the locks, or waits for another thread's release, so that they are free when this method returns. */

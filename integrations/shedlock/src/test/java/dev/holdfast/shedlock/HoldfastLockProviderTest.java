@@ -25,6 +25,8 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests outages and losses on the memory backend, whose leases run on virtual time. */
 @Timeout(60)
@@ -191,6 +193,31 @@ class HoldfastLockProviderTest {
             assertThat(rival.lock(job(HOUR))).isEmpty();
             time.sleep(minimum);
             rival.lock(job(HOUR)).orElseThrow().unlock();
+        });
+    }
+
+    private static LockConfiguration jobOfAtLeast(int seconds) {
+        return new LockConfiguration(Instant.now(), "job", HOUR, Duration.ofSeconds(seconds));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anInstanceThatDiesAfterItsTaskDoesNotBlockTheNextTick(boolean extended) throws Exception {
+        run((client, rival) -> {
+            SimpleLock lock = new HoldfastLockProvider(client)
+                    .lock(jobOfAtLeast(extended ? 1 : 120))
+                    .orElseThrow();
+            if (extended) {
+                lock = lock.extend(HOUR.multipliedBy(2), Duration.ofSeconds(120))
+                        .orElseThrow();
+            }
+            lock.unlock();
+            time.sleep(Duration.ofSeconds(1));
+            link.cut();
+            time.sleep(Duration.ofSeconds(100));
+            assertThat(rival.lock(jobOfAtLeast(120))).isEmpty();
+            time.sleep(Duration.ofSeconds(21));
+            rival.lock(jobOfAtLeast(120)).orElseThrow().unlock();
         });
     }
 

@@ -1,0 +1,73 @@
+package dev.holdfast.shedlock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.memory.VirtualTime;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.time.Instant;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests where, and for how long, the adapter retries the start of a task. */
+class StartRetriesTest {
+    private final VirtualTime time = new VirtualTime();
+
+    /** The requests are two inspections, the acquire, and two more inspections. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2, 3, 4})
+    void aTaskStartsAlthoughTheServerStallsAfterAnyRequest(int answered) throws Exception {
+        assertThat(startsThroughAStall(MemoryServer.durable(time), answered)).isTrue();
+    }
+
+    @Test
+    void aServerThatLosesItsLocksAtARestartGetsNoRetry() {
+        assertThatThrownBy(() -> startsThroughAStall(MemoryServer.create(time), 2))
+                .isInstanceOf(LockUnavailableException.class);
+    }
+
+    private boolean startsThroughAStall(MemoryServer server, int answered) throws Exception {
+        MemoryServer.Link link = server.link();
+        var job = new LockConfiguration(Instant.now(), "job", Duration.ofHours(1), Duration.ofMinutes(1));
+        return time.run(() -> {
+            try (LockClient client = LockClient.open(MemoryLockProvider.on(link), LockOptions.parse("memory:"), time)) {
+                link.holdRequestsAfter(answered);
+                time.schedule(
+                        link::deliver, time.nanoTime() + Duration.ofSeconds(5).toNanos());
+                return new HoldfastLockProvider(client).lock(job).isPresent();
+            }
+        });
+    }
+
+    /** Like a client of Galera, a client that has not connected claims no exclusion through a restart. */
+    @ParameterizedTest
+    @CsvSource({
+        "mysql, /app?lease-table=true&, 20, 10",
+        "mysql, /app?lease-table=true&, 600, 15",
+        "mysql, /app?lease-table=true&, 0, 0",
+        "mysql, /app?, 20, 0",
+        "redis, ?, 20, 0"
+    })
+    void theLimitFollowsTheBackendAndLockAtLeastFor(String scheme, String options, int atLeast, int expected)
+            throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getByName("localhost"));
+                LockClient client = LockProviders.open(
+                        scheme + "://app:secret@localhost:" + silent.getLocalPort() + options + "connect=lazy")) {
+            long from = System.nanoTime();
+            Duration remaining = new StartRetries(client, Duration.ofSeconds(atLeast)).remaining();
+            Duration limit = Duration.ofSeconds(expected);
+            assertThat(remaining).isBetween(limit.minusNanos(System.nanoTime() - from), limit);
+        }
+    }
+}
