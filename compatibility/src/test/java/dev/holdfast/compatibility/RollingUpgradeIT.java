@@ -37,6 +37,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientType;
 
@@ -100,7 +102,18 @@ class RollingUpgradeIT {
     /** The gate runs only this test, one backend at a time, so that a slow machine starts each JVM in time. */
     @Execution(ExecutionMode.SAME_THREAD)
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "redis-cluster", "redlock", "zookeeper", "etcd", "mysql", "postgresql", "mongodb"})
+    @ValueSource(
+            strings = {
+                "redis",
+                "redis-cluster",
+                "redlock",
+                "zookeeper",
+                "etcd",
+                "mysql",
+                "mysql-lease-table",
+                "postgresql",
+                "mongodb"
+            })
     void theLatestReleaseAndThisVersionTakeTurns(String scheme) throws Exception {
         Client latest = releasesSince(Releases.LATEST).get(0);
         try (Servers servers = Servers.start(scheme);
@@ -123,6 +136,7 @@ class RollingUpgradeIT {
         "zookeeper, '', 584b18c",
         "etcd, '', 584b18c",
         "mysql, '', 584b18c",
+        "mysql-lease-table, '', ca11a95",
         "postgresql, '', d6de9ce",
         "mongodb, '', ae1892e"
     })
@@ -211,13 +225,22 @@ class RollingUpgradeIT {
 
     @Tag("full")
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "postgresql", "mongodb"})
-    void oldAndNewClientsShareThePermitsOfASemaphore(String scheme) throws Exception {
+    @CsvSource({
+        "redis, 1c57a5f",
+        "redlock, 1c57a5f",
+        "zookeeper, 1c57a5f",
+        "etcd, 1c57a5f",
+        "mysql, 1c57a5f",
+        "mysql-lease-table, ca11a95",
+        "postgresql, 1c57a5f",
+        "mongodb, ae1892e"
+    })
+    void oldAndNewClientsShareThePermitsOfASemaphore(String scheme, String since) throws Exception {
         LockRequest permit = LockRequest.of(LOCK).permits(2).waitUpTo(Duration.ofMinutes(1));
         try (Servers servers = Servers.start(scheme);
                 LockClient client = LockProviders.open(servers.uri());
                 Lease permitZero = client.acquire(LockRequest.of(LOCK).waitUpTo(Duration.ofMinutes(1)))) {
-            for (Client released : releasesSince(scheme.equals("mongodb") ? "ae1892e" : "1c57a5f")) {
+            for (Client released : releasesSince(since)) {
                 Path held = directory.resolve("permit-" + processes.size());
                 Process old;
                 try (Lease permitOne = client.acquire(permit)) {
@@ -409,7 +432,8 @@ class RollingUpgradeIT {
                     .isEqualTo(BUSY);
         }
         String ownerId = Files.readString(Path.of(tokenFile + ".id")).strip();
-        assertThat(shown).contains(servers.uri().startsWith("mysql") ? "connection " : ownerId);
+        boolean namedLocks = servers.uri().startsWith("mysql") && !usesLeaseTable(servers);
+        assertThat(shown).contains(namedLocks ? "connection " : ownerId);
     }
 
     private Process run(Client version, Servers servers, String wait, Path tokenFile) throws IOException {
@@ -443,6 +467,9 @@ class RollingUpgradeIT {
         }
         if (!version.equals(PERMIT) && servers.uri().startsWith("mongodb")) {
             return runUntilItPolls(version, servers, tokenFile);
+        }
+        if (!version.equals(PERMIT) && usesLeaseTable(servers)) {
+            return runUntilItPollsTheTable(version, servers, tokenFile);
         }
         Process waiter = run(version, servers, "60s", tokenFile);
         if (version.equals(PERMIT)) {
@@ -489,6 +516,24 @@ class RollingUpgradeIT {
             database.runCommand(new Document("profile", 0));
             return waiter;
         }
+    }
+
+    /** The lease table has no queue, so a waiter shows only in the query log, as a repeated acquire. */
+    private Process runUntilItPollsTheTable(Client version, Servers servers, Path tokenFile) throws Exception {
+        JdbcTemplate mysql = new JdbcTemplate(new DriverManagerDataSource("jdbc:" + servers.uri()));
+        mysql.execute("TRUNCATE mysql.general_log");
+        mysql.execute("SET GLOBAL log_output = 'TABLE', general_log = ON");
+        Process waiter = run(version, servers, "60s", tokenFile);
+        String acquires = "SELECT 1 FROM mysql.general_log WHERE argument LIKE CONCAT('INSERT%', SHA2(?, 256), '%')";
+        Wait.until(
+                "the waiter has polled",
+                () -> mysql.queryForList(acquires, "holdfast/" + LOCK).size() > 1);
+        mysql.execute("SET GLOBAL general_log = OFF");
+        return waiter;
+    }
+
+    private static boolean usesLeaseTable(Servers servers) {
+        return servers.uri().contains("lease-table=true");
     }
 
     /** A released CLI opens only once, which a cold JVM on a busy machine may not finish within the default timeout. */
