@@ -2,6 +2,7 @@ package dev.holdfast.spring.internal.method;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.env.Environment;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -35,6 +37,17 @@ public final class LockedMethod {
         client = SingletonSupplier.of(() -> settings.client().isEmpty()
                 ? beans.getBean(LockClient.class)
                 : beans.getBean(settings.client(), LockClient.class))::obtain;
+        if (skipIfBusy() && hasHoldAtLeast() && (isRetryable(method) || isRetryable(targetClass))) {
+            log.warn("@Retryable runs outside the lock, so a retry within holdAtLeast finds the lock busy. skipIfBusy"
+                    + " then skips the retry, and the method's exception is lost. Move @Retryable to another bean that"
+                    + " this method calls");
+        }
+    }
+
+    /** Finds the annotation by name, because Spring Framework 6 lacks it. */
+    private static boolean isRetryable(AnnotatedElement element) {
+        return MergedAnnotations.from(element, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
+                .isPresent("org.springframework.resilience.annotation.Retryable");
     }
 
     /**

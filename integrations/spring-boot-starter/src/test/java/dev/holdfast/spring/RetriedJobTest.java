@@ -1,0 +1,134 @@
+package dev.holdfast.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.testing.LoggedWarnings;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.resilience.annotation.EnableResilientMethods;
+import org.springframework.resilience.annotation.Retryable;
+
+/** Tests Spring Framework's {@code @Retryable} with the attributes of the job recipe. */
+@Isolated("other applications log to the same logger, and reset it")
+class RetriedJobTest {
+    private final LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class);
+    private final List<Long> attempts = new ArrayList<>();
+    private final Runnable failingWork = () -> {
+        attempts.add(CurrentLock.lease().token());
+        throw new ArithmeticException();
+    };
+    private final ApplicationContextRunner application = new ApplicationContextRunner()
+            .withUserConfiguration(LockAnnotationConfiguration.class, Retries.class)
+            .withBean(LockClient.class, new PausableClock()::openClient);
+
+    @EnableResilientMethods
+    static class Retries {}
+
+    @Retryable(delay = 1)
+    @Retention(RetentionPolicy.RUNTIME)
+    @interface Retried {}
+
+    static class Job {
+        @DistributedLock(name = "job", skipIfBusy = true, holdAtLeast = "20s", maxHold = "50m")
+        public void run(Runnable work) {
+            work.run();
+        }
+    }
+
+    static class OnMethod extends Job {
+        @Override
+        @Retryable(delay = 1)
+        public void run(Runnable work) {
+            work.run();
+        }
+    }
+
+    static class OnOverriddenMethod extends OnMethod {
+        @Override
+        public void run(Runnable work) {
+            work.run();
+        }
+    }
+
+    @Retryable(delay = 1)
+    static class OnClass extends Job {}
+
+    @Retried
+    static class Composed extends Job {}
+
+    static class Reports {
+        @Retryable(delay = 1)
+        public void send(Runnable work) {
+            work.run();
+        }
+    }
+
+    @Retryable(delay = 1)
+    static class OtherAttributes {
+        @DistributedLock(name = "skips", skipIfBusy = true)
+        public void withoutMinimumHold(Runnable work) {
+            work.run();
+        }
+
+        @DistributedLock(name = "waits", holdAtLeast = "10ms")
+        public void withoutSkipping(Runnable work) {
+            work.run();
+        }
+    }
+
+    @AfterEach
+    void stopCollecting() {
+        warnings.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(classes = {OnMethod.class, OnOverriddenMethod.class, OnClass.class, Composed.class})
+    void warnsAtStartupOfARetryThatIsSkipped(Class<? extends Job> type) {
+        application.withBean(type).run(context -> {
+            List<String> atStartup = retryWarnings();
+            context.getBean(type).run(failingWork);
+
+            assertThat(attempts).hasSize(1);
+            assertThat(atStartup).singleElement().asString().contains(".run", "holdAtLeast", "another bean");
+            assertThat(retryWarnings()).isEqualTo(atStartup);
+        });
+    }
+
+    @Test
+    void theCalledBeanRetriesUnderOneLeaseAndThrows() {
+        application.withBean(Job.class).withBean(Reports.class).run(context -> {
+            Reports reports = context.getBean(Reports.class);
+            assertThatThrownBy(() -> context.getBean(Job.class).run(() -> reports.send(failingWork)))
+                    .isInstanceOf(ArithmeticException.class);
+            assertThat(attempts).hasSize(4).containsOnly(attempts.get(0));
+            assertThat(retryWarnings()).isEmpty();
+        });
+    }
+
+    @Test
+    void acceptsRetriesThatRun() {
+        application.withBean(OtherAttributes.class).run(context -> {
+            OtherAttributes jobs = context.getBean(OtherAttributes.class);
+            assertThatThrownBy(() -> jobs.withoutMinimumHold(failingWork)).isInstanceOf(ArithmeticException.class);
+            assertThatThrownBy(() -> jobs.withoutSkipping(failingWork)).isInstanceOf(ArithmeticException.class);
+            assertThat(attempts).hasSize(8);
+            assertThat(retryWarnings()).isEmpty();
+        });
+    }
+
+    private List<String> retryWarnings() {
+        return warnings.messages().stream()
+                .filter(message -> message.contains("@Retryable"))
+                .toList();
+    }
+}
