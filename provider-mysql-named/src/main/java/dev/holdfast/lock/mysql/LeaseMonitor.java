@@ -15,6 +15,7 @@ final class LeaseMonitor {
     private final ProbeCache<Observed> cache;
     private final Runnable onServerChange;
     private final SessionSchema schema = new SessionSchema();
+    private final ReplicationPairWarning replicationPair = new ReplicationPairWarning();
 
     // Guards the history, and orders publications to the cache.
     private final Mutex mutex = new Mutex();
@@ -55,6 +56,7 @@ final class LeaseMonitor {
     /** Publishes and returns the server's guarantees. An unsuitable server grants nothing, so it lowers no claim. */
     Observed probe(LeaseSession session) throws SQLException {
         MySqlProbe probe = MySqlProbe.read(session, settings);
+        replicationPair.check(probe, settings);
         List<String> problems = MySqlGuarantees.problems(probe, settings);
         if (!problems.isEmpty()) {
             if (server.isEmpty()) {

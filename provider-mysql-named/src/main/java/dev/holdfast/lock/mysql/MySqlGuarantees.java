@@ -101,7 +101,7 @@ final class MySqlGuarantees {
      */
     record Assessment(Observed observed, boolean mayLoseTokens, Optional<SemiSync> lossless) {}
 
-    private static final String ONE_WRITER_REMEDY =
+    static final String ONE_WRITER_REMEDY =
             "; if all clients always use the same server, set assume=" + Option.word(Assumption.ONE_WRITER);
 
     private final MySqlProbe probe;

@@ -59,6 +59,7 @@ final class ServerMonitor {
     private final ProbeCache<State> cache;
     private final AtomicLong probesStarted = new AtomicLong();
     private final SessionSchema schema = new SessionSchema();
+    private final ReplicationPairWarning replicationPair = new ReplicationPairWarning();
     private final LeaseTableWarning leaseTable = new LeaseTableWarning();
     private volatile @Nullable Sessions sessions;
 
@@ -145,6 +146,7 @@ final class ServerMonitor {
         long sequence = probesStarted.incrementAndGet();
         leaseTable.check(session);
         MySqlProbe probe = MySqlProbe.read(session, settings);
+        replicationPair.check(probe, settings);
         List<String> problems = MySqlGuarantees.problems(probe, settings);
         String uuid = probe.serverUuid();
         boolean moved;
