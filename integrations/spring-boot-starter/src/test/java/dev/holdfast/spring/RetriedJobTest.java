@@ -23,10 +23,6 @@ import org.springframework.resilience.annotation.Retryable;
 class RetriedJobTest {
     private final LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class);
     private final List<Long> attempts = new ArrayList<>();
-    private final Runnable failingWork = () -> {
-        attempts.add(CurrentLock.lease().token());
-        throw new ArithmeticException();
-    };
     private final ApplicationContextRunner application = new ApplicationContextRunner()
             .withUserConfiguration(LockAnnotationConfiguration.class, Retries.class)
             .withBean(LockClient.class, new PausableClock()::openClient);
@@ -96,7 +92,7 @@ class RetriedJobTest {
     void warnsAtStartupOfARetryThatIsSkipped(Class<? extends Job> type) {
         application.withBean(type).run(context -> {
             List<String> atStartup = retryWarnings();
-            context.getBean(type).run(failingWork);
+            context.getBean(type).run(this::fail);
 
             assertThat(attempts).hasSize(1);
             assertThat(atStartup).singleElement().asString().contains(".run", "holdAtLeast", "another bean");
@@ -108,7 +104,7 @@ class RetriedJobTest {
     void theCalledBeanRetriesUnderOneLeaseAndThrows() {
         application.withBean(Job.class).withBean(Reports.class).run(context -> {
             Reports reports = context.getBean(Reports.class);
-            assertThatThrownBy(() -> context.getBean(Job.class).run(() -> reports.send(failingWork)))
+            assertThatThrownBy(() -> context.getBean(Job.class).run(() -> reports.send(this::fail)))
                     .isInstanceOf(ArithmeticException.class);
             assertThat(attempts).hasSize(4).containsOnly(attempts.get(0));
             assertThat(retryWarnings()).isEmpty();
@@ -119,11 +115,16 @@ class RetriedJobTest {
     void acceptsRetriesThatRun() {
         application.withBean(OtherAttributes.class).run(context -> {
             OtherAttributes jobs = context.getBean(OtherAttributes.class);
-            assertThatThrownBy(() -> jobs.withoutMinimumHold(failingWork)).isInstanceOf(ArithmeticException.class);
-            assertThatThrownBy(() -> jobs.withoutSkipping(failingWork)).isInstanceOf(ArithmeticException.class);
+            assertThatThrownBy(() -> jobs.withoutMinimumHold(this::fail)).isInstanceOf(ArithmeticException.class);
+            assertThatThrownBy(() -> jobs.withoutSkipping(this::fail)).isInstanceOf(ArithmeticException.class);
             assertThat(attempts).hasSize(8);
             assertThat(retryWarnings()).isEmpty();
         });
+    }
+
+    private void fail() {
+        attempts.add(CurrentLock.lease().token());
+        throw new ArithmeticException();
     }
 
     private List<String> retryWarnings() {
