@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
@@ -45,8 +46,9 @@ final class QuorumAcquirer {
      * @param retryAfter when enough votes may be free
      * @param ticket the highest ticket with which a node has queued the client, or 0
      * @param reservedMillis the rest of the reservation if the lock may be free without it, otherwise -1
+     * @param split whether the responses show no owner with a quorum, so that all contenders may have failed
      */
-    record Busy(Duration retryAfter, long ticket, long reservedMillis) implements Outcome {}
+    record Busy(Duration retryAfter, long ticket, long reservedMillis, boolean split) implements Outcome {}
 
     private final NodeSet nodes;
     private final QuorumReleaser releaser;
@@ -94,7 +96,8 @@ final class QuorumAcquirer {
                 NavigableSet<Long> tickets = votes.tickets();
                 // The nodes order their queues differently until the next attempt gives them all the highest ticket.
                 Duration retryAfter = tickets.size() > 1 ? Duration.ZERO : retryAfter(votes, start);
-                return new Busy(retryAfter, tickets.isEmpty() ? 0 : tickets.last(), reservedMillis(votes));
+                return new Busy(
+                        retryAfter, tickets.isEmpty() ? 0 : tickets.last(), reservedMillis(votes), isSplit(votes));
             }
             throw votes.failure();
         } finally {
@@ -140,8 +143,7 @@ final class QuorumAcquirer {
         Tally tally = votes.tally();
         Collection<List<Long>> byOwner = votes.storedVotes().values();
         if (byOwner.isEmpty() || mostVotes(byOwner) + tally.failed() < nodes.quorum()) {
-            long elapsed = time.nanoTime() - start;
-            return Duration.ofNanos(MILLI + ThreadLocalRandom.current().nextLong(4 * MILLI + 4 * elapsed));
+            return Duration.ofNanos(randomDelay(time.nanoTime() - start));
         }
         List<Long> expiries = byOwner.stream()
                 .flatMap(List::stream)
@@ -150,6 +152,31 @@ final class QuorumAcquirer {
                 .toList();
         int missing = Math.max(1, nodes.quorum() - tally.yes());
         return Duration.ofMillis(expiries.get(Math.min(missing, expiries.size()) - 1) + 1);
+    }
+
+    /** With an even number of nodes, half of them decide an attempt before a holder's quorum can show. */
+    private boolean isSplit(QuorumRequest votes) {
+        int most = mostVotes(votes.storedVotes().values());
+        return most <= Tally.tolerated(nodes.size())
+                || (most < nodes.quorum() && votes.tally().yes() > 0);
+    }
+
+    /**
+     * Pauses for a random time after a split vote, so that one contender retries alone. Returns false at once if the
+     * deadline leaves no ample time for another attempt.
+     */
+    boolean pauseAfterSplit(long start, long deadline) throws InterruptedException {
+        long now = time.nanoTime();
+        long until = now + randomDelay(Math.min(now - start, settings.nodeTimeout()));
+        if (deadline - until < 2 * (now - start)) {
+            return false;
+        }
+        time.await(new CompletableFuture<>(), until);
+        return true;
+    }
+
+    private static long randomDelay(long attemptNanos) {
+        return MILLI + ThreadLocalRandom.current().nextLong(4 * MILLI + 4 * attemptNanos);
     }
 
     private static long reservedMillis(QuorumRequest votes) {

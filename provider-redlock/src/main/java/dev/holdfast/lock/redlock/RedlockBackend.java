@@ -24,6 +24,9 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Implements the backend SPI on a quorum of Redis nodes. {@link QuorumAcquirer} describes the algorithm. */
 final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether, Inspection {
+    /** Limits the attempts after split votes, which look like a holder that has some votes on unreachable nodes. */
+    private static final int MAX_SPLIT_RETRIES = 4;
+
     private static final System.Logger LOG = System.getLogger(RedlockBackend.class.getPackageName());
 
     private final RedlockSettings settings;
@@ -136,13 +139,21 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
             return acquireInQueue(request, subscription, deadline);
         }
         Reservations.Retries retries = reservations.retries(deadline);
+        int splits = 0;
         while (true) {
+            long start = time.nanoTime();
             QuorumAttempt attempt = newAttempt(request);
             QuorumAcquirer.Outcome outcome = requestVotes(attempt, request.mayQueue(), deadline);
             if (!(outcome instanceof QuorumAcquirer.Busy busy)) {
                 return granted(attempt, (QuorumAcquirer.Granted) outcome);
             }
-            if (request.mayQueue() || busy.reservedMillis() < 0 || !retries.pause(busy.reservedMillis())) {
+            boolean repeat = !request.mayQueue()
+                    && (busy.reservedMillis() >= 0
+                            ? retries.pause(busy.reservedMillis())
+                            : busy.split()
+                                    && splits++ < MAX_SPLIT_RETRIES
+                                    && acquirer.pauseAfterSplit(start, deadline));
+            if (!repeat) {
                 return new AcquireResult.Busy(busy.retryAfter());
             }
         }

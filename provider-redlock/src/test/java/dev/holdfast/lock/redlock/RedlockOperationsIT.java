@@ -66,6 +66,20 @@ class RedlockOperationsIT extends SharedNodes {
         assertThat(remaining(2)).isGreaterThan(20_000L);
     }
 
+    @Test
+    void aCallWithoutAWaitTriesAgainIfTheVotesAreSplit() throws Exception {
+        LockClient client = links.client("node-timeout=2s", "operation-timeout=30s");
+        servers.admin(0, admin -> admin.psetex(RedisNodes.key("x"), 60_000, "first:1"));
+        servers.admin(1, admin -> admin.psetex(RedisNodes.key("x"), 60_000, "second:1"));
+        links.to(1).hold();
+        CompletableFuture<Boolean> ran = Background.start(() -> client.tryRun(X, lease -> {}));
+        Wait.until("each contender has one vote", () -> remaining(2) > 0);
+
+        servers.admin(0, admin -> admin.del(RedisNodes.key("x")));
+        links.to(1).mend();
+        assertThat(ran.get(30, TimeUnit.SECONDS)).isTrue();
+    }
+
     private static long remaining(int node) {
         return servers.admin(node, admin -> admin.pttl(RedisNodes.key("x")));
     }
