@@ -232,7 +232,7 @@ public final class LockClient implements AutoCloseable {
      *
      * <p>The first instance runs the job, and the others skip the tick. {@link LockRequest#holdAtLeast holdAtLeast}
      * keeps a late instance from repeating a quick run, and {@link LockRequest#maxHold maxHold} frees the lock if the
-     * job hangs. Keep the durations below the interval.
+     * job hangs. Keep {@code maxHold}, and the sum of the other two durations, below the interval.
      *
      * <ul>
      *   <li>Schedule by the wall clock, as cron does. Intervals that count from each instance's start do not tick

@@ -24,7 +24,7 @@ final class ExtensionLocks {
     private final LockClient client;
     private final List<String> names;
 
-    /** There are no such locks on a backend without long leases, which only a connected client knows. */
+    /** Needs a connected client. There are no such locks on a backend without long leases. */
     ExtensionLocks(LockClient client, String task) {
         this.client = client;
         boolean usable = client.declared().hold() == HoldModel.LEASE

@@ -80,19 +80,16 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             timer.prestartCoreThread();
         }
         LockRequest request = LockRequest.of(configuration.getName()).awaitOnClose();
-        StartRetries retries = new StartRetries(client, configuration.getLockAtLeastFor());
+        Duration minimum = configuration.getLockAtLeastFor();
+        StartRetries retries = new StartRetries(client, minimum);
+        if (!minimum.isZero()) {
+            request = request.holdAtLeast(minimum).retryFor(retries.remaining());
+        }
         try {
-            if (!configuration.getLockAtLeastFor().isZero()) {
-                request = request.holdAtLeast(configuration.getLockAtLeastFor());
-                // An instance that found the extension only after its grant would block the task for lockAtLeastFor.
-                if (retries.repeat(new ExtensionLocks(client, request.name())::isAnyTaken)) {
-                    return Optional.empty();
-                }
-            }
-            Optional<Lease> lease = acquire(request.retryFor(retries.remaining()), configuration.getLockAtMostFor());
+            Optional<Lease> lease = acquire(request, configuration.getLockAtMostFor());
             return lease.isEmpty()
                     ? Optional.empty()
-                    : TaskLease.start(client, lease.get(), retries)
+                    : TaskLease.start(client, lease.get(), minimum, retries)
                             .map(task -> new TimedLock(task, configuration, Duration.ZERO));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -187,10 +184,10 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         @Override
         protected void doUnlock() {
             long delay = releaseNotBefore - System.nanoTime();
-            if (end() && delay > 0 && !task.storeMinimumHold(Duration.ofNanos(delay))) {
-                var unused = timer.schedule(task::release, releaseNotBefore - System.nanoTime(), TimeUnit.NANOSECONDS);
-            } else {
+            if (!end() || delay <= 0) {
                 task.release();
+            } else if (!task.tryReleaseWithMinimum(Duration.ofNanos(delay))) {
+                var unused = timer.schedule(task::release, releaseNotBefore - System.nanoTime(), TimeUnit.NANOSECONDS);
             }
         }
 

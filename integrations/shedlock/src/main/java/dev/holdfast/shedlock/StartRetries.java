@@ -22,8 +22,8 @@ final class StartRetries {
     private static final long PAUSE_NANOS = Duration.ofMillis(200).toNanos();
 
     /**
-     * The backends that store locks on disk in every configuration. Their effective guarantees can omit a restart although
-     * it keeps the locks, as on Galera, or before a lazy client has connected.
+     * The backends that store locks on disk. Their effective guarantees can omit a restart although it loses at most
+     * the latest commits, as on Galera, or before a lazy client has connected.
      */
     private static final Set<String> ON_DISK = Set.of("mysql", "postgresql", "mongodb", "etcd", "zookeeper");
 

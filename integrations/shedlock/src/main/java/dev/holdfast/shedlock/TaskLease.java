@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -19,23 +20,26 @@ import java.util.concurrent.locks.ReentrantLock;
 final class TaskLease {
     private final LockClient client;
     private final Lease main;
+    private final long mainMinimumUntil;
     private final ExtensionLocks extensions;
     /** Newest first, so that the main lock is released last. */
     private final List<Lease> leases = new CopyOnWriteArrayList<>();
 
     private final ReentrantLock changing = new ReentrantLock();
 
-    private TaskLease(LockClient client, Lease main) {
+    private TaskLease(LockClient client, Lease main, Duration minimum) {
         this.client = client;
         this.main = main;
+        this.mainMinimumUntil = System.nanoTime() + minimum.toNanos();
         this.extensions = new ExtensionLocks(client, main.name());
     }
 
     /** Takes over the lease of a main lock, or releases it if an earlier run still holds an extension. */
-    static Optional<TaskLease> start(LockClient client, Lease main, StartRetries retries) throws InterruptedException {
+    static Optional<TaskLease> start(LockClient client, Lease main, Duration minimum, StartRetries retries)
+            throws InterruptedException {
         boolean started = false;
         try {
-            TaskLease task = new TaskLease(client, main);
+            TaskLease task = new TaskLease(client, main, minimum);
             if (retries.repeat(task.extensions::isAnyTaken)) {
                 return Optional.empty();
             }
@@ -132,23 +136,43 @@ final class TaskLease {
     }
 
     /**
-     * Leaves the rest of an extension's {@code lockAtLeastFor} to the server, so that it outlasts this client. Returns
-     * whether the task's own leases may be released now, by the rule of {@link ExtensionLocks}.
+     * Leaves the rest of an extension's {@code lockAtLeastFor} to the server, and releases the long leases, which would
+     * block the next tick if this process died. Returns false if the caller must release them after that time instead.
      */
-    boolean storeMinimumHold(Duration time) {
+    boolean tryReleaseWithMinimum(Duration time) {
         try {
-            if (isHeld()) {
-                Optional<Lease> minimum = extensions.acquire(request -> request.holdAtLeast(time));
-                minimum.ifPresent(Lease::close);
-                return minimum.isPresent() && main.isHeld();
+            Optional<Lease> minimum =
+                    isHeld() ? extensions.acquire(request -> request.holdAtLeast(time)) : Optional.empty();
+            minimum.ifPresent(Lease::close);
+            // The main lock must have lasted until the new lock was taken; see ExtensionLocks.
+            if (minimum.isPresent() && main.isHeld()) {
+                release();
+                retakeMain(time);
+                return true;
             }
         } catch (LockException | IllegalStateException | IllegalArgumentException e) {
             HoldfastLockProvider.LOG.log(
-                    System.Logger.Level.DEBUG, () -> "Only this client keeps " + main + " for lockAtLeastFor", e);
+                    System.Logger.Level.DEBUG, () -> "Cannot leave lockAtLeastFor of " + main + " to the server", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
         return false;
+    }
+
+    /**
+     * Keeps the released main lock taken for the given time too. An instance that got it would skip the task, but block it
+     * for another {@code lockAtLeastFor}.
+     */
+    private void retakeMain(Duration time) throws InterruptedException {
+        LockRequest request = LockRequest.of(main.name());
+        Duration covered = Duration.ofNanos(mainMinimumUntil - System.nanoTime());
+        if (covered.isNegative()) {
+            client.tryAcquire(request.holdAtLeast(time)).ifPresent(Lease::close);
+        } else if (time.compareTo(covered) > 0) {
+            var unused = client.callAsync(
+                    request.waitUpTo(covered.plusSeconds(1)).holdAtLeast(time.minus(covered)),
+                    lease -> CompletableFuture.completedFuture(true));
+        }
     }
 
     /** Releases the locks, or waits for another thread's release, so that they are free when this method returns. */

@@ -212,7 +212,7 @@ class HoldfastLockProviderTest {
                         .orElseThrow();
             }
             lock.unlock();
-            time.sleep(Duration.ofSeconds(1));
+            time.sleep(Duration.ofSeconds(2));
             link.cut();
             time.sleep(Duration.ofSeconds(100));
             assertThat(rival.lock(jobOfAtLeast(120))).isEmpty();

@@ -24,16 +24,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 class StartRetriesTest {
     private final VirtualTime time = new VirtualTime();
 
-    /** The requests are two inspections, the acquire, and two more inspections. */
+    /** The requests are the acquire and the inspections of the two extension locks. */
     @ParameterizedTest
-    @ValueSource(ints = {0, 1, 2, 3, 4})
+    @ValueSource(ints = {0, 1, 2})
     void aTaskStartsAlthoughTheServerStallsAfterAnyRequest(int answered) throws Exception {
         assertThat(startsThroughAStall(MemoryServer.durable(time), answered)).isTrue();
     }
 
     @Test
     void aServerThatLosesItsLocksAtARestartGetsNoRetry() {
-        assertThatThrownBy(() -> startsThroughAStall(MemoryServer.create(time), 2))
+        assertThatThrownBy(() -> startsThroughAStall(MemoryServer.create(time), 0))
                 .isInstanceOf(LockUnavailableException.class);
     }
 
