@@ -2,6 +2,8 @@ package dev.holdfast.lock.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.sample.SampleProvider;
 import dev.holdfast.sample.TwoHolders;
 import java.io.IOException;
@@ -75,6 +77,17 @@ class TckIT {
                 .endsWith("Report: " + page() + System.lineSeparator());
         assertThat(result.exit()).isZero();
         assertThat(Files.readString(page())).contains("alpha, alpha://x");
+    }
+
+    @Test
+    void randomFaultsWithoutAHookAreSkipped() throws Exception {
+        try (Servers redis = Servers.redis(1)) {
+            String uri = "redis://" + LockOptions.show(redis.nodes().get(0).address());
+            ChildJvm.Result result = tck("--uri", uri, "--direct", "--safety", "--seed", "6", "--only", "G6");
+            assertThat(result.out())
+                    .contains("NO_HOOK, seed 6 injected no fault", "0 failed")
+                    .doesNotContain("machine is busy");
+        }
     }
 
     @Test

@@ -92,6 +92,11 @@ final class FaultInjector {
         return injected.values().stream().mapToInt(Integer::intValue).sum();
     }
 
+    /** Returns the scheduled faults for which the harness had no hook. */
+    Set<NemesisSchedule.Kind> unsupported() {
+        return unsupported;
+    }
+
     void reopenClients() throws InterruptedException {
         for (ReopenableClient client : clients) {
             ctx.timing().waitUntil("the client can be reopened", ctx.harness().recovery(), client::reopen);

@@ -4,9 +4,11 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConcl
 
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.ServerNode;
+import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.fault.NodeSelection;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
+import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
@@ -136,6 +138,12 @@ public final class NemesisRun {
             log.recentLines().forEach(line -> ctx.log("at " + line));
             ctx.assertSafe("under random faults");
             throw Violation.noProgress("%s", log.problems().stream().limit(3).collect(Collectors.joining("; ")));
+        }
+        if (count == 0 && !injector.unsupported().isEmpty()) {
+            throw new SkippedCheck(
+                    SkipReason.NO_HOOK,
+                    "seed %d injected no fault, because there is no hook for %s; try another seed"
+                            .formatted(seed, injector.unsupported()));
         }
         assertConclusive(count > 0, "not injected: %d faults were planned, but none was injected", steps.size());
         long minimumGrants =
