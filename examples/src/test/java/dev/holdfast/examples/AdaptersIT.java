@@ -300,7 +300,7 @@ class AdaptersIT {
 
     @Tag("full")
     @ParameterizedTest
-    @CsvSource({"1, the first use of the adapter timed out", "3, the check timed out"})
+    @CsvSource({"1, the first use of the adapter timed out", "5, the check timed out"})
     void blockedAdapterEndsAtTheLimitWithItsStack(int blockedClient, String message) {
         System.setProperty(ONLY, "E3");
         System.setProperty(TIMEOUT, "5");

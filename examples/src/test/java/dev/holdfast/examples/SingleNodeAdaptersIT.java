@@ -66,14 +66,14 @@ class SingleNodeAdaptersIT {
         System.setProperty(ONLY, "E3_freeForEveryClientAfterRelease,E4_differentNamesDoNotExclude");
         try (Servers redis = Servers.redis(1)) {
             InetSocketAddress server = redis.nodes().get(0).address();
-            assertThat(AdapterTck.verify("refused-once", server, refusingEach(call -> call == 3)))
+            assertThat(AdapterTck.verify("refused-once", server, refusingEach(call -> call == 8)))
                     .contains("was repeated alone");
-            assertThatThrownBy(() -> AdapterTck.verify("refused", server, refusingEach(call -> call >= 3)))
+            assertThatThrownBy(() -> AdapterTck.verify("refused", server, refusingEach(call -> call >= 8)))
                     .hasMessageContainingAll("the result was busy", "the library's own timeouts");
         }
     }
 
-    /** Reports some grants as refusals, as after a timeout. The first two grants are the TCK's probes. */
+    /** Reports some grants as refusals, as after a timeout. The first seven grants are the TCK's probes. */
     private static LockAdapter.Connector refusingEach(IntPredicate refused) {
         AtomicInteger grants = new AtomicInteger();
         return server -> new SetNxAdapter(server) {

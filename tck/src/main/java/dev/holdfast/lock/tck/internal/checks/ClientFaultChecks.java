@@ -268,7 +268,7 @@ public interface ClientFaultChecks {
         proxies.cut();
         proxies.mend();
         ctx.events().add(client.toString(), Event.Kind.NOTE, "has its connections reset once, and can reconnect");
-        ctx.sleep(ctx.serverExpiry().plus(CheckContext.SLACK));
+        ctx.sleep(ctx.actualExpiry().plus(CheckContext.SLACK));
         if (rival.tryAcquireOrFail(ctx.request(held.name())).isPresent()) {
             assertTrue(
                     !held.isHeld(), "%s did not outlast a momentary reset, and its holder was not told", held.name());

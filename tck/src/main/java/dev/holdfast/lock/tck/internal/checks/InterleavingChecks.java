@@ -94,7 +94,11 @@ public interface InterleavingChecks {
     @ForAdapters
     @WithReaders(gate = Modes.SHARED_HOLDER)
     default void required_G8_releaseRacesWithExpiry(CheckContext ctx) throws Exception {
-        new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.WAITS).run();
+        InterleavingSweep sweep = new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.WAITS);
+        if (ctx.expiresLate() && ctx.isAdapter(LockKind.FIXED_LEASE)) {
+            sweep.add(SweptOperation.RELEASE_NEAR_EXPIRY, Rival.WAITS);
+        }
+        sweep.run();
     }
 
     @Test

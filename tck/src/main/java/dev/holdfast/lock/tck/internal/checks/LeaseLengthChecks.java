@@ -133,7 +133,7 @@ public interface LeaseLengthChecks {
             String name = ctx.newLockName();
             crashing.assertAcquiresWithin(LocalWaiters.WAIT, ctx.request(name), "the lock is unused");
             crashing.partition();
-            ctx.sleep(ctx.serverExpiry().plus(ctx.lease()));
+            ctx.sleep(ctx.actualExpiry().plus(ctx.lease()));
             Lease held = heir.assertAcquiresWithin(
                     LocalWaiters.WAIT, ctx.requestWithTripleLease(name), "its holder is partitioned");
             assertKept(ctx, heir, held, rival, situation);

@@ -44,7 +44,9 @@ final class CheckExecution {
         }
         if (ctx.isAdapter()) {
             return new TimeLimit(
-                    "the check", Duration.ofMinutes(3).plus(ctx.lease().multipliedBy(60)));
+                    "the check",
+                    Duration.ofMinutes(3)
+                            .plus((ctx.expiresLate() ? ctx.actualExpiry() : ctx.lease()).multipliedBy(60)));
         }
         if (!check.family().equals(Check.Family.Nemesis.name())) {
             return new TimeLimit("the check", Duration.ofDays(1));

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,8 +29,12 @@ record ExpiryDiagnosis(String message, @Nullable Duration constant) {
                 .plus(ctx.livenessAllowance());
     }
 
-    /** Partitions the holder of a short and a long lease, and returns empty if they expire as described. */
-    static Optional<ExpiryDiagnosis> probe(CheckContext ctx) throws Exception {
+    /**
+     * Partitions the holder of a short and a long lease, and returns empty if they expire as described.
+     *
+     * @param measured receives the time after which the short lease expired, if it did
+     */
+    static Optional<ExpiryDiagnosis> probe(CheckContext ctx, Consumer<Duration> measured) throws Exception {
         TestClient holder = Clients.connected(ctx);
         TestClient rival = ctx.newClient().warmUp();
         LockRequest longer = LockRequest.of(ctx.newLockName()).fixedLease(LONG_LEASE);
@@ -46,6 +51,7 @@ record ExpiryDiagnosis(String message, @Nullable Duration constant) {
                     rival.tryAcquire(shorter.waitUpTo(ctx.handoffLimit())).isPresent();
             return Optional.of(freed ? tiedToConnection(kept) : neverExpires(kept));
         }
+        measured.accept(kept);
         if (ctx.requestsAdaptersLease()) {
             return rival.tryAcquire(longer).map(alsoExpired -> ignoresRequest(kept));
         }

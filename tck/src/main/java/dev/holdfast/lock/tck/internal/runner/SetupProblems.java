@@ -10,7 +10,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -19,22 +18,36 @@ import org.jspecify.annotations.Nullable;
 final class SetupProblems {
     private final Function<Harness, CheckContext> contexts;
 
-    /** Runs once, because it waits for a lease to end. */
-    private final AtomicReference<@Nullable FutureTask<Optional<ExpiryDiagnosis>>> expiryProbe =
-            new AtomicReference<>();
-
-    private interface Diagnosis<T> {
-        Optional<T> probe(CheckContext ctx) throws Exception;
-    }
+    private volatile Optional<ExpiryDiagnosis> expiry = Optional.empty();
+    private volatile Duration measuredExpiry = Duration.ZERO;
 
     SetupProblems(Function<Harness, CheckContext> contexts) {
         this.contexts = contexts;
     }
 
+    /** Measures when an adapter's lock expires, before any check runs. Returns the failure of the probe, if any. */
+    @Nullable
+    Throwable measureExpiry(Harness harness) throws Exception {
+        CheckContext ctx = contexts.apply(harness);
+        return new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS, ExpiryDiagnosis.patience(ctx)))
+                .run(() -> expiry = ExpiryDiagnosis.probe(ctx, kept -> measuredExpiry = kept))
+                .failure();
+    }
+
+    /** Returns how long the servers kept a silent client's short lease, or zero if no expiry was seen. */
+    Duration measuredExpiry() {
+        return measuredExpiry;
+    }
+
+    /** Returns the cause and the remedy, if an adapter's lock does not expire as described. */
+    Optional<String> expiryProblem() {
+        return expiry.map(ExpiryDiagnosis::message);
+    }
+
     /** Returns the cause and the remedy, or empty if the setup is not to blame. */
     Optional<String> explain(Check check, CheckContext failed, Throwable failure) throws Exception {
         if (FailureAnalysis.cause(failure, LockRefusedException.class).isPresent()) {
-            return diagnose(failed, Duration.ZERO, TokenCounterDiagnosis::probe);
+            return diagnoseTokenCounter(failed);
         }
         Optional<String> problem = FailureAnalysis.classPathProblem(failure);
         boolean awaitsExpiry = check.isExclusive()
@@ -43,11 +56,11 @@ final class SetupProblems {
         if (problem.isPresent() || !failed.isAdapter() || !awaitsExpiry || !(failure instanceof AssertionError)) {
             return problem;
         }
-        return expiry(failed).map(ExpiryDiagnosis::message);
+        return expiryProblem();
     }
 
     /** Returns the cause and the remedy, if all the evidence comes from a constant expiry that was not declared. */
-    Optional<String> explain(CheckContext ctx, List<Evidence> evidence) throws Exception {
+    Optional<String> explain(CheckContext ctx, List<Evidence> evidence) {
         if (!ctx.requestsAdaptersLease()
                 || evidence.isEmpty()
                 || !evidence.stream()
@@ -55,26 +68,16 @@ final class SetupProblems {
                                 each, ctx.harness().lease()))) {
             return Optional.empty();
         }
-        return expiry(ctx)
-                .filter(diagnosis -> evidence.stream().allMatch(diagnosis::explains))
+        return expiry.filter(diagnosis -> evidence.stream().allMatch(diagnosis::explains))
                 .map(ExpiryDiagnosis::message);
     }
 
-    private Optional<ExpiryDiagnosis> expiry(CheckContext failed) throws Exception {
-        expiryProbe.compareAndSet(
-                null,
-                new FutureTask<>(() -> diagnose(failed, ExpiryDiagnosis.patience(failed), ExpiryDiagnosis::probe)));
-        FutureTask<Optional<ExpiryDiagnosis>> probe = Objects.requireNonNull(expiryProbe.get());
-        probe.run();
-        return probe.get();
-    }
-
-    private <T> Optional<T> diagnose(CheckContext failed, Duration wait, Diagnosis<T> diagnosis) throws Exception {
-        AtomicReference<Optional<T>> result = new AtomicReference<>(Optional.empty());
+    private Optional<String> diagnoseTokenCounter(CheckContext failed) throws Exception {
+        AtomicReference<Optional<String>> result = new AtomicReference<>(Optional.empty());
         CheckContext ctx = contexts.apply(failed.harness());
         // If the probe fails too, it gives no diagnosis, and the original failure is reported.
-        new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS, wait))
-                .run(() -> result.set(diagnosis.probe(ctx)));
+        new CheckExecution(ctx, new TimeLimit("the probe", TimeLimit.CLIENTS))
+                .run(() -> result.set(TokenCounterDiagnosis.probe(ctx)));
         return Objects.requireNonNull(result.get());
     }
 }

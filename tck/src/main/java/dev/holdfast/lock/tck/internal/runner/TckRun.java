@@ -198,6 +198,11 @@ public final class TckRun {
         report.setAssumptions(harness.assumptions());
         settings = new CheckContext.Settings(clock, suite, strict, claims, claims);
         probeRoutes(harness);
+        Throwable failure = setupProblems.measureExpiry(harness);
+        if (failure != null && !isSkip(failure)) {
+            report.addNote("The checks may have missed a race with the expiry, because its measurement failed: "
+                    + Objects.requireNonNullElse(failure.getMessage(), failure));
+        }
     }
 
     /** Finds out whether network faults reach the clients. If the probe fails, the checks will show the cause. */
@@ -253,6 +258,7 @@ public final class TckRun {
                 onlyReaders ? Modes.WITH_READERS : modes);
         ctx.setRoutesBypassed(routesBypassed);
         ctx.setLeaseFactor(leaseChoice.factor());
+        ctx.setMeasuredExpiry(setupProblems.measuredExpiry());
         return ctx;
     }
 
@@ -406,6 +412,12 @@ public final class TckRun {
                 }
             }
         }
+        // The report already has a note for a problem that has failed a check.
+        setupProblems
+                .expiryProblem()
+                .filter(problem -> report.failures().stream()
+                        .noneMatch(f -> f.result().detail().equals(problem)))
+                .ifPresent(problem -> report.addNote("The TCK measured that " + problem + "."));
         report.setDuration((System.nanoTime() - startedAt) / 1_000_000);
         Path page = report.write(directory());
         if (!missing.isEmpty()) {

@@ -84,8 +84,9 @@ public final class InterleavingSweep {
             add(modes, SweptOperation.WAIT_FOR_FIXED_LEASE, rivals);
             return;
         }
-        if (requests == 0 && operation == SweptOperation.CONTEND) {
-            // The library knows without a request that the lock is busy, because its holder is in the same JVM.
+        if (requests == 0 && (operation == SweptOperation.CONTEND || operation == SweptOperation.RELEASE_NEAR_EXPIRY)) {
+            // The library knows without a request that a holder in the same JVM has the lock, or that its lease is
+            // over.
             return;
         }
         String subject = modes.describe(operation.toString());

@@ -25,6 +25,7 @@ import dev.holdfast.lock.tck.internal.history.LockId;
 import dev.holdfast.lock.tck.internal.report.Event;
 import dev.holdfast.lock.tck.internal.report.UsualCause;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -125,7 +126,7 @@ public final class InterleavingTrial {
 
     /** Returns the time after which a lock of a silent client counts as never expiring. */
     static Duration expiryLimit(CheckContext ctx) {
-        return ctx.serverExpiry().multipliedBy(2).plus(ctx.handoffLimit()).plusSeconds(1);
+        return ctx.actualExpiry().multipliedBy(2).plus(ctx.handoffLimit()).plusSeconds(1);
     }
 
     CheckContext context() {
@@ -412,7 +413,7 @@ public final class InterleavingTrial {
         } else {
             String twoHolders = rival + " holds it, so there are two holders: " + second;
             deliverOneByOne(twoHolders);
-            if (ctx.hasConstantLease()) {
+            if (ctx.hasConstantLease() || ctx.expiresLate()) {
                 witness.assertBusy(ctx.request(name), twoHolders);
                 LeaseProbe.assertProbedInTime(ctx, second);
             }
@@ -453,12 +454,12 @@ public final class InterleavingTrial {
                 // Before the expiry, a reentrant lock would count a second hold, and the late release would end only
                 // the first.
                 Duration lease = plan.rival() == Rival.SAME_CALLER
-                        ? ctx.serverExpiry()
-                        : request().lease();
+                        ? ctx.actualExpiry()
+                        : Collections.max(List.of(request().lease(), ctx.actualExpiry()));
                 ctx.sleep(lease.plus(CheckContext.SLACK));
             }
             useUntilBlocked(other, otherCalls);
-            second = tryAcquire(client, ctx.serverExpiry().plus(ctx.handoffLimit()));
+            second = tryAcquire(client, ctx.actualExpiry().plus(ctx.handoffLimit()));
         }
         if (second.isEmpty()) {
             ctx.log(client + " did not get " + name + " again while " + plan + " was held back");
@@ -532,9 +533,13 @@ public final class InterleavingTrial {
             if (ctx.since(from).compareTo(ctx.lease()) > 0) {
                 rivalBlockedAfter = waited;
             }
-            waited = ctx.serverExpiry();
+            waited = ctx.actualExpiry();
             if (lease.isEmpty() && (plan.rival() == Rival.REVOKES || plan.rival() == Rival.REVOKES_AND_CRASHES)) {
                 revoke();
+            }
+            // If the history showed one long wait, an undeclared constant expiry would explain any later violation.
+            while (lease.isEmpty() && ctx.expiresLate() && ctx.since(from).compareTo(ctx.actualExpiry()) < 0) {
+                lease = next.tryAcquire(request.waitUpTo(CheckContext.SHORT_WAIT));
             }
             if (lease.isEmpty()) {
                 lease = next.tryAcquire(request.waitUpTo(expiryLimit(ctx)));

@@ -113,7 +113,7 @@ public final class StaleHolder {
         String first = acquireFixedLease(stale, name, ctx.lease());
         assertConclusive(first.startsWith("granted"), "P requested %s, which was free: %s", name, first);
         // A refused attempt would advance a counter in only one of the processes.
-        ctx.sleep(ctx.serverExpiry().plus(CheckContext.SLACK));
+        ctx.sleep(ctx.actualExpiry().plus(CheckContext.SLACK));
         String second = acquireFixedLease(next, name, CheckContext.LONG_WAIT);
         if (!second.startsWith("granted")) {
             ctx.log("no stale release in another process, because the library may be renewing P's lease: " + second);

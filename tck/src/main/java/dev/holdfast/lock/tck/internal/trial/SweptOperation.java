@@ -25,7 +25,7 @@ public enum SweptOperation {
             TestClient crashed = Clients.connected(ctx, Clients.LONG_TIMEOUT);
             crashed.assertAcquires(trial.modes().rival(trial.request()));
             crashed.partition();
-            ctx.sleep(ctx.serverExpiry().plus(CheckContext.SLACK));
+            ctx.sleep(ctx.actualExpiry().plus(CheckContext.SLACK));
             return ACQUIRE.start(trial);
         }
     },
@@ -95,6 +95,17 @@ public enum SweptOperation {
         @Override
         BooleanSupplier start(InterleavingTrial trial) throws Exception {
             Lease held = trial.acquire();
+            trial.arm();
+            return trial.startRelease(held)::isDone;
+        }
+    },
+
+    /** Meets the expiry of a lock that outlasts its lease before the library's timeout ends the call. */
+    RELEASE_NEAR_EXPIRY("a release just before the expiry") {
+        @Override
+        BooleanSupplier start(InterleavingTrial trial) throws Exception {
+            Lease held = trial.acquire();
+            trial.context().sleep(trial.context().actualExpiry().minusMillis(750));
             trial.arm();
             return trial.startRelease(held)::isDone;
         }
