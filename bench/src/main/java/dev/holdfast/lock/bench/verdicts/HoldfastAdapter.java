@@ -17,7 +17,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import redis.clients.jedis.Jedis;
 
-/** Holdfast's client, with fixed leases on one Redis or SQL server, and otherwise with renewed ones. */
+/** Holdfast's client, with fixed leases on one Redis server or in a database table, and otherwise with renewed ones. */
 final class HoldfastAdapter implements LockAdapter {
     private final LockClient client;
     private final String scheme;
@@ -40,7 +40,8 @@ final class HoldfastAdapter implements LockAdapter {
     private static String uri(String hosts, String scheme) {
         return switch (scheme) {
             case "postgresql" -> "postgresql://postgres:" + Server.PASSWORD + "@" + hosts + "/postgres";
-            case "mysql" -> "mysql://root:" + Server.PASSWORD + "@" + hosts + "/app?lease-table=true";
+            case "mysql" -> "mysql://root:" + Server.PASSWORD + "@" + hosts + "/app";
+            case "mysql-table" -> uri(hosts, "mysql") + "?lease-table=true";
             case "zookeeper" -> "zookeeper://" + hosts + "?session-timeout=" + Subject.SESSION.toSeconds() + "s";
             // A node does not vote for max-lease after each start, so the default would stall the checks.
             case "redlock" -> "redlock://" + hosts + "?max-lease=" + Subject.WATCHDOG.toSeconds() + "s";
@@ -67,7 +68,7 @@ final class HoldfastAdapter implements LockAdapter {
         Optional<Lease> granted = client.tryAcquire(
                 switch (scheme) {
                     case "zookeeper" -> request;
-                    case "etcd", "redlock" -> request.lease(lease);
+                    case "etcd", "redlock", "mysql" -> request.lease(lease);
                     default -> request.fixedLease(lease);
                 });
         granted.ifPresent(held -> leases.put(owner, held));

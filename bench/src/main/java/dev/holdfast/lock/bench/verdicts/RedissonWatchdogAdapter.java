@@ -14,11 +14,15 @@ import org.redisson.config.Config;
 
 /** Redisson's {@code RFencedLock} without a {@code leaseTime}, so that the watchdog renews it. */
 final class RedissonWatchdogAdapter implements LockAdapter {
+    static final Duration DEFAULT_LEASE = Duration.ofMillis(new Config().getLockWatchdogTimeout());
+
     private final RedissonClient redisson;
     private final Map<String, Long> tokens = new ConcurrentHashMap<>();
 
-    RedissonWatchdogAdapter(InetSocketAddress server) {
-        Config config = new Config().setNettyThreads(2).setLockWatchdogTimeout(Subject.WATCHDOG.toMillis());
+    RedissonWatchdogAdapter(InetSocketAddress server, String lease) {
+        Config config = new Config()
+                .setNettyThreads(2)
+                .setLockWatchdogTimeout(Duration.parse(lease).toMillis());
         config.useSingleServer()
                 .setAddress("redis://" + LockOptions.show(server))
                 .setConnectionMinimumIdleSize(1);

@@ -1,9 +1,13 @@
 package dev.holdfast.lock.bench.verdicts;
 
+import com.mongodb.client.MongoClient;
+import com.mongodb.client.MongoClients;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.bench.PeerTables;
+import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Servers;
+import dev.holdfast.lock.testing.StandaloneMongo;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.sql.Connection;
@@ -13,6 +17,8 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.bson.BsonDocument;
+import org.bson.Document;
 import org.postgresql.ds.PGSimpleDataSource;
 
 /** The servers that the locks run on. Each one writes a change to its disk before it responds. */
@@ -20,6 +26,7 @@ enum Server {
     REDIS,
     POSTGRESQL,
     MYSQL,
+    MONGODB,
     ZOOKEEPER,
     ETCD;
 
@@ -28,16 +35,37 @@ enum Server {
     /** The TCK can test a request that outlives its timeout only if the client gives up within 10 s. */
     static final int TIMEOUT_SECONDS = 3;
 
-    /** Starts the containers. MySQL and PostgreSQL have one node, the latter with the tables that the libraries need. */
-    Servers start(int count) throws SQLException {
+    /** Running containers, and the action that removes them. */
+    record Started(List<Node> nodes, Runnable remove) implements AutoCloseable {
+        Started(Servers servers) {
+            this(servers.nodes(), servers::close);
+        }
+
+        @Override
+        public void close() {
+            remove.run();
+        }
+    }
+
+    /** Starts the containers. A database has one node, and PostgreSQL has the tables that the libraries need. */
+    Started start(int count) throws SQLException {
         return switch (this) {
-            case REDIS -> Servers.redis(count, "--appendonly", "yes", "--appendfsync", "always");
+            case REDIS -> new Started(Servers.redis(count, "--appendonly", "yes", "--appendfsync", "always"));
             case POSTGRESQL ->
-                withTables(Servers.postgres(PASSWORD, container -> container.withCommand("-c", "max_connections=500")));
+                new Started(withTables(
+                        Servers.postgres(PASSWORD, container -> container.withCommand("-c", "max_connections=500"))));
             case MYSQL ->
-                withClock(Servers.mysql(PASSWORD, "app", container -> container.withCommand("--max-connections=1000")));
-            case ZOOKEEPER -> Servers.zooKeeper(count);
-            case ETCD -> Servers.etcd(count);
+                new Started(withClock(
+                        Servers.mysql(PASSWORD, "app", container -> container.withCommand("--max-connections=1000"))));
+            case MONGODB -> {
+                Node mongo = StandaloneMongo.node()
+                        .withDisk("/data/db")
+                        .withClock(Server::readMongoClock)
+                        .start();
+                yield new Started(List.of(mongo), mongo::close);
+            }
+            case ZOOKEEPER -> new Started(Servers.zooKeeper(count));
+            case ETCD -> new Started(Servers.etcd(count));
         };
     }
 
@@ -66,6 +94,15 @@ enum Server {
             return row.getLong(1);
         } catch (SQLException e) {
             throw new IOException(e);
+        }
+    }
+
+    private static long readMongoClock(InetSocketAddress mongo) {
+        try (MongoClient client = MongoClients.create("mongodb://" + LockOptions.show(mongo))) {
+            return client.getDatabase("admin")
+                    .runCommand(new Document("hello", 1), BsonDocument.class)
+                    .getDateTime("localTime")
+                    .getValue();
         }
     }
 

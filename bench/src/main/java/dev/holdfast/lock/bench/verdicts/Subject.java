@@ -3,7 +3,6 @@ package dev.holdfast.lock.bench.verdicts;
 import dev.holdfast.lock.tck.AdapterTck;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.nodes.Node;
-import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.redis.RedisSentinels;
 import java.io.File;
 import java.nio.file.Path;
@@ -15,7 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lock under test, which is one row of a table.
+ * A lock under test. Each one except {@link #REDISSON_RESET} is a row of a table.
  *
  * @param name the argument that selects the lock, and the name of its report
  * @param artifact the start of the name of the jar that gives the library's version
@@ -35,8 +34,24 @@ record Subject(
     /** The renewed lease on Redis, which restarts faster. */
     static final Duration WATCHDOG = Duration.ofSeconds(3);
 
-    private static final Subject REDISSON_WATCHDOG =
-            of("redisson-watchdog", "Redisson `RFencedLock`", "redisson", Server.REDIS, RedissonWatchdogAdapter.class);
+    static final Subject REDISSON_WATCHDOG = of(
+            "redisson-watchdog",
+            "Redisson `RFencedLock`",
+            "redisson",
+            Server.REDIS,
+            RedissonWatchdogAdapter.class,
+            WATCHDOG.toString());
+
+    /** Judges that lock's connection reset, because Redisson's retry delays are made for its default lease. */
+    static final Subject REDISSON_RESET = of(
+            "redisson-watchdog-reset",
+            "Redisson `RFencedLock`",
+            "redisson",
+            Server.REDIS,
+            RedissonWatchdogAdapter.class,
+            RedissonWatchdogAdapter.DEFAULT_LEASE.toString());
+
+    private static final Subject HOLDFAST_MYSQL = holdfast("holdfast-mysql", Server.MYSQL);
     private static final Subject HOLDFAST_REDLOCK = of(
             "holdfast-redlock",
             "Holdfast Redlock",
@@ -92,13 +107,15 @@ record Subject(
                     Server.POSTGRESQL,
                     SpringIntegrationAdapter.class),
             holdfast("holdfast-postgresql", Server.POSTGRESQL),
+            HOLDFAST_MYSQL,
             of(
                     "holdfast-mysql-table",
                     "Holdfast `lease-table=true`",
                     "holdfast-lock-api",
                     Server.MYSQL,
                     HoldfastAdapter.class,
-                    "mysql"),
+                    "mysql-table"),
+            holdfast("holdfast-mongodb", Server.MONGODB),
             of("curator", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
             holdfast("holdfast-zookeeper", Server.ZOOKEEPER),
             of("hazelcast", "Hazelcast `IMap`", "hazelcast", null, HazelcastAdapter.class));
@@ -126,7 +143,7 @@ record Subject(
             onSentinel("holdfast", "Holdfast", "holdfast-lock-api"),
             onSentinel("holdfast-wait", "Holdfast `wait-replicas=auto`", "holdfast-lock-api"));
 
-    static final List<Subject> ALL = Stream.of(ON_ONE_SERVER, ON_CLUSTER, ON_SENTINEL)
+    static final List<Subject> ALL = Stream.of(ON_ONE_SERVER, List.of(REDISSON_RESET), ON_CLUSTER, ON_SENTINEL)
             .flatMap(List::stream)
             .toList();
 
@@ -205,7 +222,7 @@ record Subject(
             return AdapterTck.of(name, HazelcastAdapter.address(HazelcastAdapter.startMember()), type)
                     .verify();
         }
-        try (Servers servers = server.start(ON_CLUSTER.contains(this) ? 3 : 1)) {
+        try (Server.Started servers = server.start(ON_CLUSTER.contains(this) ? 3 : 1)) {
             List<Node> nodes = servers.nodes();
             AdapterTck tck = AdapterTck.of(name, nodes, type, arguments.toArray(String[]::new));
             if (equals(HOLDFAST_REDLOCK)) {
@@ -214,7 +231,12 @@ record Subject(
             if (equals(HOLDFAST_REDLOCK) || equals(REDISSON_WATCHDOG)) {
                 return tck.watchdog(WATCHDOG).verify();
             }
-            return (server == Server.ZOOKEEPER || server == Server.ETCD ? tck.session(SESSION) : tck).verify();
+            if (equals(REDISSON_RESET)) {
+                System.setProperty("holdfast.tck.only", "G1_underConnectionReset,G1_underConnectionResetAtEachRequest");
+                return tck.watchdog(RedissonWatchdogAdapter.DEFAULT_LEASE).verify();
+            }
+            boolean session = server == Server.ZOOKEEPER || server == Server.ETCD || equals(HOLDFAST_MYSQL);
+            return (session ? tck.session(SESSION) : tck).verify();
         }
     }
 

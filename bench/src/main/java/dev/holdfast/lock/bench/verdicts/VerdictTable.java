@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 
 /** The Markdown table of verdicts, with a row for each lock. */
 record VerdictTable(List<Row> rows) {
-    private static final String FAILED = "failed";
+    static final String FAILED = "failed";
     private static final String NOT_TESTED = "not tested";
 
     /**
@@ -36,7 +36,8 @@ record VerdictTable(List<Row> rows) {
             return new Row(
                     subject.title() + " " + (jar.find() ? jar.group(1) : "(unknown version)"),
                     versions.has("server")
-                            ? "`" + versions.get("server").getAsString().replace("holdfast-stand-in/", "") + "`"
+                            ? ("`" + versions.get("server").getAsString() + "`")
+                                    .replaceFirst("holdfast-stand-in/(.*)", "$1 stand-in")
                             : "embedded",
                     label(report.getAsJsonObject("verdict")
                             .get("node-loss-tolerance")

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -57,10 +58,7 @@ public final class Verdicts {
             throws IOException {
         List<VerdictTable.Row> rows = new ArrayList<>();
         for (Subject subject : subjects) {
-            Path report = report(subject, TARGET);
-            if (Files.exists(report)) {
-                rows.add(VerdictTable.Row.of(subject, Files.readString(report)));
-            }
+            publishedRow(subject, TARGET).ifPresent(rows::add);
         }
         VerdictTable table = new VerdictTable(rows);
         if (!rows.isEmpty()) {
@@ -70,6 +68,19 @@ public final class Verdicts {
             Files.writeString(PAGE, insert.apply(table, Files.readString(PAGE)));
             System.out.println("Updated " + PAGE);
         }
+    }
+
+    /** Returns the lock's row with its reproduced violations, or empty if a report is missing. */
+    static Optional<VerdictTable.Row> publishedRow(Subject subject, Path target) throws IOException {
+        Subject underReset = subject.equals(Subject.REDISSON_WATCHDOG) ? Subject.REDISSON_RESET : subject;
+        if (!Files.exists(report(subject, target)) || !Files.exists(report(underReset, target))) {
+            return Optional.empty();
+        }
+        VerdictTable.Row row = VerdictTable.Row.of(subject, Files.readString(report(subject, target)));
+        VerdictTable.Row reset = VerdictTable.Row.of(underReset, Files.readString(report(underReset, target)));
+        row.cells().put("connection reset", reset.cells().get("connection reset"));
+        Violations.of(subject).forEach(condition -> row.cells().put(condition, VerdictTable.FAILED));
+        return Optional.of(row);
     }
 
     /** Returns whether each run wrote a report. */
@@ -91,7 +102,9 @@ public final class Verdicts {
 
     static Path report(Subject subject, Path target) {
         // The TCK keeps the report of selected checks apart.
-        String directory = Subject.ON_SENTINEL.contains(subject) ? "verdicts/partial" : "verdicts";
+        String directory = Subject.ON_SENTINEL.contains(subject) || subject.equals(Subject.REDISSON_RESET)
+                ? "verdicts/partial"
+                : "verdicts";
         return target.resolve(directory).resolve(subject.name() + ".json");
     }
 

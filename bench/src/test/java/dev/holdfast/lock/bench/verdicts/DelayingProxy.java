@@ -24,6 +24,7 @@ final class DelayingProxy implements AutoCloseable {
     private final CountDownLatch held = new CountDownLatch(1);
     private final CountDownLatch delivery = new CountDownLatch(1);
     private final CountDownLatch response = new CountDownLatch(1);
+    private volatile boolean dropsResponse;
     private volatile Socket delayedClient;
     private volatile Socket delayedServer;
 
@@ -60,7 +61,9 @@ final class DelayingProxy implements AutoCloseable {
             if (from.equals(delayedServer) && delivery.getCount() == 0) {
                 response.countDown();
             }
-            to.getOutputStream().write(buffer, 0, length);
+            if (!dropsResponse || !from.equals(delayedServer)) {
+                to.getOutputStream().write(buffer, 0, length);
+            }
         }
         to.shutdownOutput();
         return null;
@@ -88,6 +91,12 @@ final class DelayingProxy implements AutoCloseable {
     void deliver() throws InterruptedException {
         delivery.countDown();
         response.await();
+    }
+
+    /** Forwards the delayed request, and discards all further responses on its connection. */
+    void deliverAndDropResponse() throws InterruptedException {
+        dropsResponse = true;
+        deliver();
     }
 
     @Override

@@ -2,8 +2,13 @@ package dev.holdfast.lock.bench.verdicts;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Iterator;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class VerdictTableTest {
     private static VerdictTable.Row row(
@@ -15,6 +20,65 @@ class VerdictTableTest {
                   {"condition": "timed-out-request", "status": "%s", "incomplete": %s},
                   {"condition": "power-loss", "status": "not-tested", "incomplete": false}]}
                 """.formatted(jar, noFault, timedOut, incomplete));
+    }
+
+    @TempDir
+    private Path target;
+
+    private void reportReset(Subject subject, String status) throws IOException {
+        Path report = Verdicts.report(subject, target);
+        Files.createDirectories(report.getParent());
+        Files.writeString(report, """
+                {"versions": {"lock": "", "server": "holdfast-stand-in/redis:8.0"},
+                 "verdict": {"node-loss-tolerance": "not-tested"},
+                 "conditions": [{"condition": "connection-reset", "status": "%s", "incomplete": false}]}
+                """.formatted(status));
+    }
+
+    @Test
+    void reproducedViolationOverridesAPass() throws IOException {
+        Subject spring = Subject.named("spring5-redis");
+        reportReset(spring, "passed");
+
+        VerdictTable.Row row = Verdicts.publishedRow(spring, target).orElseThrow();
+        assertThat(row.cells()).containsEntry("connection reset", "failed");
+        assertThat(row.server()).isEqualTo("`redis:8.0` stand-in");
+    }
+
+    @Test
+    void redissonsResetIsJudgedOnlyAtItsDefaultLease() throws IOException {
+        reportReset(Subject.REDISSON_WATCHDOG, "failed");
+        assertThat(Verdicts.publishedRow(Subject.REDISSON_WATCHDOG, target)).isEmpty();
+
+        reportReset(Subject.REDISSON_RESET, "passed");
+        assertThat(Verdicts.publishedRow(Subject.REDISSON_WATCHDOG, target)
+                        .orElseThrow()
+                        .cells())
+                .containsEntry("connection reset", "passed");
+    }
+
+    @Test
+    void pageShowsExactlyTheReproducedViolations() throws IOException {
+        String page = Files.readString(Path.of("../docs/verdicts.md"));
+        Iterator<String> rows = page.substring(0, page.indexOf("## The failures"))
+                .lines()
+                .filter(line -> line.matches("\\| (?!Lock |---).*"))
+                .iterator();
+        for (Subject subject : Subject.ALL) {
+            if (subject.equals(Subject.REDISSON_RESET)) {
+                continue;
+            }
+            String[] cells = rows.next().split(" ?\\| ?", -1);
+            String failed = cells[Subject.ON_SENTINEL.contains(subject) ? 2 : cells.length - 4];
+            List<String> shown = switch (failed) {
+                case "none", "passed" -> List.of();
+                case "failed" -> List.of("failover");
+                case "even without a fault" -> List.of("no fault");
+                default -> List.of(failed.split(", "));
+            };
+            assertThat(cells[1]).startsWith(subject.title());
+            assertThat(shown).as(subject.name()).containsExactlyInAnyOrderElementsOf(Violations.of(subject));
+        }
     }
 
     @Test

@@ -8,12 +8,15 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.hazelcast.core.HazelcastInstance;
 import com.hazelcast.map.IMap;
 import com.zaxxer.hikari.HikariDataSource;
+import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.internal.adapter.AdapterClass;
 import dev.holdfast.lock.tck.internal.clock.JvmClock;
 import dev.holdfast.lock.tck.nodes.Node;
+import dev.holdfast.lock.testing.Machine;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.RedisSentinels;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.lease.LeaseKeepAliveResponse;
@@ -37,8 +40,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import javax.tools.ToolProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -68,14 +74,17 @@ import org.springframework.integration.redis.util.RedisLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * Reproduces each failure in docs/verdicts.md with the library alone. The TCK only controls the containers and the
- * clocks.
+ * Reproduces each failure in docs/verdicts.md, as {@link Violations} lists them, with the library alone. The TCK only
+ * controls the containers and the clocks.
  */
 @Tag("full")
-@Timeout(90)
+@Timeout(180)
 class ViolationsIT {
     private static final Duration SHORT = Duration.ofSeconds(2);
     private static final Duration LONG = Duration.ofMinutes(10);
+
+    /** A lease for production, for a library that has no default. */
+    private static final Duration USUAL = Duration.ofSeconds(30);
 
     private static Node redis;
     private static Node postgres;
@@ -207,22 +216,24 @@ class ViolationsIT {
 
     @Test
     void redissonsLateUnlockFreesTheNextFencedLockDespiteTheWatchdog() throws Exception {
+        Duration lease = RedissonWatchdogAdapter.DEFAULT_LEASE;
         DelayingProxy proxy = closeLater(new DelayingProxy(redis.address()));
-        LockAdapter lock = closeLater(new RedissonWatchdogAdapter(proxy.address()));
-        LockAdapter rival = closeLater(new RedissonWatchdogAdapter(redis.address()));
-        assertThat(lock.tryLock(name, "warm-up", Subject.WATCHDOG)).isTrue();
+        LockAdapter lock = closeLater(new RedissonWatchdogAdapter(proxy.address(), lease.toString()));
+        LockAdapter rival = closeLater(new RedissonWatchdogAdapter(redis.address(), lease.toString()));
+        assertThat(lock.tryLock(name, "warm-up", lease)).isTrue();
         lock.unlock(name, "warm-up"); // loads the scripts
-        assertThat(lock.tryLock(name, "first", Subject.WATCHDOG)).isTrue();
+        assertThat(lock.tryLock(name, "first", lease)).isTrue();
         proxy.delay("redisson_unlock_latch");
         assertThatThrownBy(() -> lock.unlock(name, "first")).hasMessageContaining("response timeout");
         proxy.disconnectClient(); // makes the next call use another connection
         RLock observer = redisson(redis.address());
+        Wait.pass(lease);
         Wait.until("the first lease has ended", () -> !observer.isLocked());
 
-        assertThat(lock.tryLock(name, "second", Subject.WATCHDOG)).isTrue();
-        assertThat(rival.tryLock(name, "rival", Subject.WATCHDOG)).isFalse();
+        assertThat(lock.tryLock(name, "second", lease)).isTrue();
+        assertThat(rival.tryLock(name, "rival", lease)).isFalse();
         proxy.deliver();
-        assertThat(rival.tryLock(name, "rival", Subject.WATCHDOG)).isTrue();
+        assertThat(rival.tryLock(name, "rival", lease)).isTrue();
         assertThat(rival.token(name, "rival")).isGreaterThan(lock.token(name, "second"));
     }
 
@@ -237,7 +248,8 @@ class ViolationsIT {
                 "holdfast-redis",
                 "shedlock-jdbc",
                 "holdfast-postgresql",
-                "holdfast-mysql-table"
+                "holdfast-mysql-table",
+                "holdfast-mongodb"
             })
     void serverClockJumpEndsALeaseEarly(String lock) throws Exception {
         Subject subject = Subject.named(lock);
@@ -247,6 +259,70 @@ class ViolationsIT {
         assertThat(holder.tryLock(name, "holder", LONG)).isTrue();
         assertThat(rival.tryLock(name, "rival", LONG)).isFalse();
         server.shiftClock(LONG.multipliedBy(2));
+        assertThat(rival.tryLock(name, "rival", LONG)).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"spring5-redis", "spring6-redis"})
+    void serverClockJumpEndsAnOldSpringLeaseEarly(String lock) throws Exception {
+        Node server = closeLater(Server.REDIS.start(1)).nodes().get(0);
+        assertThat(output(startJvm(lock, Map.of("LOCK", lock), OldSpringCaller.class, server.address())))
+                .contains("granted: true");
+        assertThat(output(startJvm(lock, Map.of("LOCK", lock), OldSpringCaller.class, server.address())))
+                .contains("granted: false");
+        server.shiftClock(LONG.multipliedBy(2));
+        assertThat(output(startJvm(lock, Map.of("LOCK", lock), OldSpringCaller.class, server.address())))
+                .contains("granted: true");
+    }
+
+    static final class OldSpringCaller {
+        public static void main(String[] args) {
+            var lock = new OldSpringIntegrationAdapter(
+                    new InetSocketAddress(args[0], Integer.parseInt(args[1])),
+                    Subject.named(System.getenv("LOCK")).arguments().get(0));
+            System.out.println("granted: " + lock.tryLock(args[2], "caller", LONG));
+            System.exit(0);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"connection reset", "server crash", "power loss"})
+    void holdfastsNamedLockIsFreeBeforeItsHolderKnows(String fault) throws Exception {
+        if (fault.equals("power loss")) {
+            Machine.assumeInjectable(Fault.POWER_LOSS);
+        }
+        Subject subject = Subject.named("holdfast-mysql");
+        Node server = closeLater(Server.MYSQL.start(1)).nodes().get(0);
+        DelayingProxy proxy = closeLater(new DelayingProxy(server.address()));
+        LockAdapter holder = open(subject, List.of(proxy.address()));
+        assertThat(holder.tryLock(name, "holder", LONG)).isTrue();
+        assertThat(open(subject, List.of(server.address())).tryLock(name, "early", LONG))
+                .isFalse();
+        switch (fault) {
+            case "connection reset" -> proxy.close();
+            case "server crash" -> {
+                server.kill();
+                server.restart();
+            }
+            default -> {
+                server.losePower();
+                server.restart();
+            }
+        }
+        LockAdapter rival = open(subject, List.of(server.address()));
+        Wait.until("the rival has the lock", () -> rival.tryLock(name, "rival", LONG));
+        assertThat(holder.isHeld(name, "holder")).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"shedlock", "spring", "holdfast"})
+    void failoverLosesALockThatTheReplicaHasMissed(String library) throws Exception {
+        RedisSentinels servers = closeLater(RedisSentinels.start());
+        InetSocketAddress sentinel = servers.seeds().get(0).address();
+        LockAdapter holder = closeLater(SentinelAdapter.connect(library, sentinel));
+        new StalledReplica(servers)
+                .strike(() -> assertThat(holder.tryLock(name, "holder", LONG)).isTrue());
+        LockAdapter rival = closeLater(SentinelAdapter.connect(library, sentinel));
         assertThat(rival.tryLock(name, "rival", LONG)).isTrue();
     }
 
@@ -323,7 +399,7 @@ class ViolationsIT {
         assertThat(stale.extend(LONG, Duration.ZERO)).isPresent();
     }
 
-    /** The caller has given up when the unlock arrives. If it still waited, Redis would see the same requests. */
+    /** The caller has given up when the unlock arrives. After a shorter delay or a partition, Redis sees the same requests. */
     @Test
     void shedLockRedisLateUnlockFreesAnyLock() throws Exception {
         DelayingProxy proxy = closeLater(new DelayingProxy(redis.address()));
@@ -391,8 +467,39 @@ class ViolationsIT {
         assertThat(rival.tryLock()).isTrue();
     }
 
+    @Test
+    void spring6LateUnlockOnJedisFreesTheNextLockOfItsRegistry() throws Exception {
+        assertThat(output(startJvm("spring6-redis", Map.of(), LateUnlock.class, redis.address())))
+                .contains("version 6.2.0", "granted: true");
+    }
+
+    static final class LateUnlock {
+        public static void main(String[] args) {
+            InetSocketAddress server = new InetSocketAddress(args[0], Integer.parseInt(args[1]));
+            String name = args[2];
+            System.out.println("version " + RedisLockRegistry.class.getPackage().getImplementationVersion());
+            try (DelayingProxy proxy = new DelayingProxy(server)) {
+                LockAdapter lock = new OldSpringIntegrationAdapter(proxy.address(), "jedis");
+                LockAdapter rival = new OldSpringIntegrationAdapter(server, "jedis");
+                assertThat(lock.tryLock(name, "warm-up", LONG)).isTrue();
+                lock.unlock(name, "warm-up"); // loads the scripts
+                assertThat(lock.tryLock(name, "first", LONG)).isTrue();
+                proxy.delay(name);
+                lock.unlock(name, "first"); // times out, and falls back from UNLINK to DEL on another connection
+
+                assertThat(lock.tryLock(name, "second", LONG)).isTrue();
+                assertThat(rival.tryLock(name, "rival", LONG)).isFalse();
+                proxy.deliver();
+                System.out.println("granted: " + rival.tryLock(name, "rival", LONG));
+            } catch (Throwable e) {
+                e.printStackTrace(System.out);
+            }
+            System.exit(0);
+        }
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"delay", "reset"})
+    @ValueSource(strings = {"delay", "reset", "lost response"})
     void spring5UnlockDeletesTheLockOfTheNextHolder(String fault) throws Exception {
         assertThat(output(startJvm("spring5-redis", Map.of("FAULT", fault), UnlockRace.class, redis.address())))
                 .contains("version 5.5.18", "before the UNLINK: false", "after the UNLINK: true");
@@ -419,9 +526,12 @@ class ViolationsIT {
                         })
                         .start();
                 proxy.awaitDelayedRequest();
+                if (System.getenv("FAULT").equals("lost response")) {
+                    proxy.deliverAndDropResponse();
+                }
                 Wait.until("the first lease has ended", next::tryLock);
                 System.out.println("before the UNLINK: " + rival.tryLock());
-                if (System.getenv("FAULT").equals("reset")) {
+                if (!System.getenv("FAULT").equals("delay")) {
                     proxy.disconnectClient(); // Lettuce repeats the UNLINK on a new connection
                 } else {
                     proxy.deliver();
@@ -470,8 +580,10 @@ class ViolationsIT {
         Client rival = jetcd(etcd);
         ByteSequence key = ByteSequence.from(name, StandardCharsets.UTF_8);
         long rivalLease = rival.getLeaseClient().grant(LONG.toSeconds()).get().getID();
-        long lease =
-                holder.getLeaseClient().grant(Subject.SESSION.toSeconds()).get().getID();
+        long lease = holder.getLeaseClient()
+                .grant((renewedOnce ? USUAL : Subject.SESSION).toSeconds())
+                .get()
+                .getID();
         holder.getLockClient().lock(key, lease).get();
         if (!renewedOnce) {
             proxy.delay("");
@@ -512,10 +624,74 @@ class ViolationsIT {
         }
     }
 
+    /** After the pause, a holder races with its client's timer. One of many holders must win that race. */
     @Test
-    void curatorHolderResumesFromAPauseBeforeItsListenerIsCalled() throws Exception {
+    void jetcdHolderResumesFromAPauseBeforeItsObserverIsCalled() throws Exception {
+        InetSocketAddress etcd = closeLater(Server.ETCD.start(1)).nodes().get(0).address();
+        Process holders = startJvm("jetcd", Map.of(), JetcdHolders.class, etcd);
+        assertThat(holders.inputReader().lines().anyMatch("acquired"::equals)).isTrue();
+        signal("STOP", holders);
+        Client rival = jetcd(etcd);
+        for (int i = 0; i < JetcdHolders.COUNT; i++) {
+            JetcdHolders.lock(rival, name + i);
+        }
+        long taken = System.currentTimeMillis();
+
+        signal("CONT", holders);
+        assertThat(Long.parseLong(output(holders).replaceFirst("(?s).*last held at (\\d+).*", "$1")))
+                .isGreaterThanOrEqualTo(taken);
+    }
+
+    /** Holds a lock with each of its clients, and prints the last time at which a holder had no notice of a loss. */
+    static final class JetcdHolders {
+        static final int COUNT = 20;
+
+        /** Returns a flag that is true until the keep-alive fails or ends. */
+        static AtomicBoolean lock(Client client, String name) throws Exception {
+            long lease = client.getLeaseClient().grant(USUAL.toSeconds()).get().getID();
+            AtomicBoolean held = new AtomicBoolean(true);
+            var observer = Observers.<LeaseKeepAliveResponse>builder()
+                    .onError(error -> held.set(false))
+                    .onCompleted(() -> held.set(false))
+                    .build();
+            client.getLeaseClient().keepAlive(lease, observer);
+            client.getLockClient()
+                    .lock(ByteSequence.from(name, StandardCharsets.UTF_8), lease)
+                    .get();
+            return held;
+        }
+
+        public static void main(String[] args) throws Exception {
+            AtomicLong lastHeld = new AtomicLong();
+            CountDownLatch notified = new CountDownLatch(COUNT);
+            for (int i = 0; i < COUNT; i++) {
+                AtomicBoolean held = lock(
+                        Client.builder()
+                                .target("ip:///" + args[0] + ":" + args[1])
+                                .build(),
+                        args[2] + i);
+                new Thread(() -> {
+                            for (long now = System.currentTimeMillis(); held.get(); now = System.currentTimeMillis()) {
+                                lastHeld.accumulateAndGet(now, Math::max);
+                                LockSupport.parkNanos(MILLISECONDS.toNanos(10));
+                            }
+                            notified.countDown();
+                        })
+                        .start();
+            }
+            System.out.println("acquired");
+            notified.await();
+            System.out.println("last held at " + lastHeld);
+            System.exit(0);
+        }
+    }
+
+    /** Uses Curator's default session, which the servers may shorten. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3})
+    void curatorHolderResumesFromAPauseBeforeItsListenerIsCalled(int nodes) throws Exception {
         InetSocketAddress zookeeper =
-                closeLater(Server.ZOOKEEPER.start(1)).nodes().get(0).address();
+                closeLater(Server.ZOOKEEPER.start(nodes)).nodes().get(0).address();
         Process holder = startJvm("curator", Map.of(), CuratorHolder.class, zookeeper);
         assertThat(holder.inputReader().lines().anyMatch("acquired"::equals)).isTrue();
         signal("STOP", holder);
@@ -538,8 +714,7 @@ class ViolationsIT {
         private static volatile ConnectionState state = ConnectionState.CONNECTED;
 
         static CuratorFramework connect(String server) {
-            CuratorFramework curator = CuratorFrameworkFactory.newClient(
-                    server, (int) Subject.SESSION.toMillis(), 5000, new RetryForever(100));
+            CuratorFramework curator = CuratorFrameworkFactory.newClient(server, new RetryForever(100));
             curator.start();
             return curator;
         }
