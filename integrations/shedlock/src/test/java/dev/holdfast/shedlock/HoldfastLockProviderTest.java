@@ -208,8 +208,7 @@ class HoldfastLockProviderTest {
                     .lock(jobOfAtLeast(extended ? 1 : 120))
                     .orElseThrow();
             if (extended) {
-                lock = lock.extend(HOUR.multipliedBy(2), Duration.ofSeconds(120))
-                        .orElseThrow();
+                lock = lock.extend(HOUR.multipliedBy(2), Duration.ofMinutes(2)).orElseThrow();
             }
             lock.unlock();
             time.sleep(Duration.ofSeconds(2));

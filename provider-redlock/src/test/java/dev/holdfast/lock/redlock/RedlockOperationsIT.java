@@ -69,8 +69,8 @@ class RedlockOperationsIT extends SharedNodes {
     @Test
     void aCallWithoutAWaitTriesAgainIfTheVotesAreSplit() throws Exception {
         LockClient client = links.client("node-timeout=2s", "operation-timeout=30s");
-        servers.admin(0, admin -> admin.psetex(RedisNodes.key("x"), 60_000, "first:1"));
-        servers.admin(1, admin -> admin.psetex(RedisNodes.key("x"), 60_000, "second:1"));
+        servers.occupy(0, "x");
+        servers.admin(1, admin -> admin.set(RedisNodes.key("x"), "second:1"));
         links.to(1).hold();
         CompletableFuture<Boolean> ran = Background.start(() -> client.tryRun(X, lease -> {}));
         Wait.until("each contender has one vote", () -> remaining(2) > 0);
