@@ -87,6 +87,53 @@ class UndeclaredExpiryAdaptersIT {
                 .hasMessageContaining(FAILED);
     }
 
+    @Test
+    void extensibleLockAlsoFailsWithinTheDriversTimeout() {
+        assertThatThrownBy(withoutScripts(lease -> Duration.ofSeconds(5))::verify)
+                .hasMessageFindingMatch("FAILED: +delayed request");
+    }
+
+    @Test
+    void marginOnTheRequestedLeaseHidesNoBugInARenewal() {
+        String selected = System.setProperty(ONLY, "G8_renewalRacesWithExpiry");
+        try {
+            assertThatThrownBy(withoutScripts(lease -> lease.plusSeconds(2))::verify)
+                    .hasMessageContaining(FAILED);
+        } finally {
+            System.setProperty(ONLY, selected);
+        }
+    }
+
+    /** Returns the TCK for a lock that checks its owner with a separate GET. */
+    private static AdapterTck withoutScripts(UnaryOperator<Duration> expiry) {
+        return AdapterTck.of("undeclared-extensible", redis.nodes().get(0).address(), proxy -> new LockAdapter() {
+            private final SetNxAdapter lock = new SetNxAdapter(proxy);
+
+            @Override
+            public boolean tryLock(String name, String owner, Duration lease) {
+                return lock.tryLock(name, owner, expiry.apply(lease));
+            }
+
+            @Override
+            public boolean extend(String name, String owner, Duration lease) {
+                return owner.equals(lock.redis.get(name))
+                        && lock.redis.pexpire(name, expiry.apply(lease).toMillis()) == 1;
+            }
+
+            @Override
+            public void unlock(String name, String owner) {
+                if (owner.equals(lock.redis.get(name))) {
+                    lock.redis.del(name);
+                }
+            }
+
+            @Override
+            public void close() {
+                lock.close();
+            }
+        });
+    }
+
     private static AdapterTck tck(String driver, UnaryOperator<Duration> expiry, boolean atomic) {
         return AdapterTck.of(
                 "undeclared-" + driver,

@@ -95,7 +95,7 @@ public interface InterleavingChecks {
     @WithReaders(gate = Modes.SHARED_HOLDER)
     default void required_G8_releaseRacesWithExpiry(CheckContext ctx) throws Exception {
         InterleavingSweep sweep = new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.WAITS);
-        if (ctx.expiresLate() && ctx.isAdapter(LockKind.FIXED_LEASE)) {
+        if (ctx.expiresLate() && (ctx.isAdapter(LockKind.FIXED_LEASE) || ctx.isAdapter(LockKind.EXTENSIBLE_LEASE))) {
             sweep.add(SweptOperation.RELEASE_NEAR_EXPIRY, Rival.WAITS);
         }
         sweep.run();

@@ -199,6 +199,10 @@ public final class TckRun {
         settings = new CheckContext.Settings(clock, suite, strict, claims, claims);
         probeRoutes(harness);
         Throwable failure = setupProblems.measureExpiry(harness);
+        if (failure instanceof AssertionError && !(failure instanceof TimeLimit.Exceeded)) {
+            // A library may refuse a free lock after one slow response.
+            failure = setupProblems.measureExpiry(harness);
+        }
         if (failure != null && !isSkip(failure)) {
             report.addNote("The checks may have missed a race with the expiry, because its measurement failed: "
                     + Objects.requireNonNullElse(failure.getMessage(), failure));
@@ -258,7 +262,8 @@ public final class TckRun {
                 onlyReaders ? Modes.WITH_READERS : modes);
         ctx.setRoutesBypassed(routesBypassed);
         ctx.setLeaseFactor(leaseChoice.factor());
-        ctx.setMeasuredExpiry(setupProblems.measuredExpiry());
+        ctx.setMeasuredExpiry(
+                setupProblems.measuredExpiry(), setupProblems.expiryProblem().isPresent());
         return ctx;
     }
 

@@ -146,7 +146,8 @@ public final class InterleavingTrial {
         if (plan.rival() == Rival.SAME_CALLER_AND_LEASE) {
             return Clients.equalLease(ctx, name);
         }
-        if (plan.operation() == SweptOperation.WAIT_FOR_FIXED_LEASE) {
+        if (plan.operation() == SweptOperation.WAIT_FOR_FIXED_LEASE
+                || plan.operation() == SweptOperation.RELEASE_NEAR_EXPIRY) {
             return LockRequest.of(name).fixedLease(ctx.lease());
         }
         return plan.rival() == Rival.REVOKES_AND_CRASHES ? ctx.requestWithTripleLease(name) : ctx.request(name);
@@ -498,8 +499,8 @@ public final class InterleavingTrial {
 
     /** Returns the time within which the lock would expire if the late request had set its own lease. */
     private Duration shortenedLeaseLimit() {
-        return (ctx.effective().hold() == HoldModel.LEASE ? ctx.serverExpiry() : Duration.ZERO)
-                .plus(CheckContext.SLACK);
+        Duration expiry = ctx.lengthensLease() ? ctx.actualExpiry() : ctx.serverExpiry();
+        return (ctx.effective().hold() == HoldModel.LEASE ? expiry : Duration.ZERO).plus(CheckContext.SLACK);
     }
 
     private void watch(Lease second) throws InterruptedException {

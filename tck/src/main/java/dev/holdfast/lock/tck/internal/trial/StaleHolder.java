@@ -191,7 +191,7 @@ public final class StaleHolder {
     private void assertKept(Lease held, Next next, TestClient witness, String cause) throws InterruptedException {
         LeaseProbe.assertExcludes(ctx, held, witness, cause);
         LeaseProbe.assertProbedInTime(ctx, held);
-        ctx.sleep(ctx.lease().plus(CheckContext.SLACK));
+        ctx.sleep((ctx.lengthensLease() ? ctx.actualExpiry() : ctx.lease()).plus(CheckContext.SLACK));
         LeaseProbe.assertExcludes(ctx, held, witness, cause);
         // The stale holder's client may lose a new lease too, because its session has ended in the partition.
         assertTrue(
