@@ -63,7 +63,7 @@ record Subject(
     static final List<Subject> ON_ONE_SERVER = List.of(
             new Subject(
                     "redisson",
-                    "Redisson",
+                    "Redisson `RLock`",
                     "redisson",
                     Server.REDIS,
                     "dev.holdfast.examples.RedissonAdapter",
