@@ -32,8 +32,8 @@ final class Mutants {
                 Mutant.of(
                         "accepts a negative wait",
                         "LockRequest.java",
-                        "if (nanos < 0) {",
-                        "if (nanos == 4711) {",
+                        "nanos(wait); if (nanos < 0) {",
+                        "nanos(wait); if (nanos == 4711) {",
                         "was accepted",
                         "W3_negativeWaitIsRefused"),
                 Mutant.of(
@@ -339,8 +339,8 @@ final class Mutants {
                 Mutant.of(
                         "reports busy after close",
                         "internal/engine/LockEngine.java",
-                        "throw EngineErrors.clientClosed(config); } return new AcquireCall(",
-                        "return null; } return new AcquireCall(",
+                        "throw EngineErrors.clientClosed(config); } request.requireWait",
+                        "return null; } request.requireWait",
                         "a closed client answered",
                         "C4_closedClientRefusesEveryCall"),
                 Mutant.of(

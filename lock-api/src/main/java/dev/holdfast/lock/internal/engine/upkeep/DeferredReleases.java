@@ -96,7 +96,7 @@ final class DeferredReleases {
         }
         try {
             if (justEnded && needsShortening(lock)) {
-                executor.execute(() -> step(lock));
+                submitStep(lock);
             } else {
                 scheduleStep(lock);
             }
