@@ -151,7 +151,7 @@ final class DeferredReleases {
         return keptByServer || keptInPart;
     }
 
-    /** A job adds its retry time to its minimum hold time, which must not cost it a session that covers the rest. */
+    /** Leaves the lock to a session that covers holdAtLeast minus retryFor, which still keeps late instances out. */
     private boolean leaveWithoutRetryTime(HeldLock lock, long deadline) throws BackendException, InterruptedException {
         long retryNanos = lock.attempt().caller().request().retryNanos();
         long rest = Math.max(1, lock.minimumHoldUntil() - time.nanoTime() - retryNanos);
