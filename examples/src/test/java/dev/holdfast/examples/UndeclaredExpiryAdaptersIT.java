@@ -13,6 +13,7 @@ import io.lettuce.core.SetArgs;
 import io.lettuce.core.api.StatefulRedisConnection;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -102,6 +103,55 @@ class UndeclaredExpiryAdaptersIT {
         } finally {
             System.setProperty(ONLY, selected);
         }
+    }
+
+    @Test
+    void refusedMeasurementIsRepeated() {
+        assertThatThrownBy(refusingMeasurements(1)::verify).hasMessageContaining(FAILED);
+    }
+
+    @Test
+    void raceWithAnUnmeasuredExpiryDoesNotPass() throws Exception {
+        String selected = System.setProperty(ONLY, "G8_releaseRacesWithExpiry,G1_underReplyLost");
+        try {
+            assertThat(refusingMeasurements(2).verify())
+                    .containsPattern("Mutual exclusion: +not tested")
+                    .contains("The measurement of the expiry failed", "AdapterTck.lease")
+                    .doesNotContain("Safe ");
+        } finally {
+            System.setProperty(ONLY, selected);
+        }
+    }
+
+    /** Returns the TCK for GET then DEL with a constant expiry, on a lock that fails the first measurements. */
+    private static AdapterTck refusingMeasurements(int count) {
+        AtomicInteger refusals = new AtomicInteger(count);
+        return AdapterTck.of("undeclared-refusing", redis.nodes().get(0).address(), proxy -> new LockAdapter() {
+            private final LockAdapter lock = onLettuce(proxy, lease -> Duration.ofSeconds(5), false);
+            private volatile boolean holdsLongLease;
+
+            @Override
+            public boolean tryLock(String name, String owner, Duration lease) throws Exception {
+                // The measurement is the first client that requests a short lease while it holds a long one.
+                boolean isLong = lease.toSeconds() >= 30;
+                if (holdsLongLease && !isLong && refusals.getAndDecrement() > 0) {
+                    return false;
+                }
+                holdsLongLease = isLong;
+                return lock.tryLock(name, owner, lease);
+            }
+
+            @Override
+            public void unlock(String name, String owner) throws Exception {
+                holdsLongLease = false;
+                lock.unlock(name, owner);
+            }
+
+            @Override
+            public void close() throws Exception {
+                lock.close();
+            }
+        });
     }
 
     /** Returns the TCK for a lock that checks its owner with a separate GET. */

@@ -40,6 +40,7 @@ public final class ConditionLog {
     private final Map<String, Condition> conditions = new ConcurrentHashMap<>();
     private final Map<String, String> delayedClients = new ConcurrentHashMap<>();
     private final Set<String> passed = ConcurrentHashMap.newKeySet();
+    private volatile boolean missedRace;
     private final Set<Condition> injected = ConcurrentHashMap.newKeySet();
     private final List<Unclaimed> unclaimed = new CopyOnWriteArrayList<>();
     private final Set<UsualCause> suspects = ConcurrentHashMap.newKeySet();
@@ -92,6 +93,15 @@ public final class ConditionLog {
     /** Records the client whose requests the lock's trial holds back, so that a failure can show them. */
     public void setDelayedClient(String lock, String client) {
         delayedClients.put(lock, client);
+    }
+
+    /** Records that the check was skipped after it ran, because its race may not have happened. */
+    public void recordMissedRace() {
+        missedRace = true;
+    }
+
+    boolean missedRace() {
+        return missedRace;
     }
 
     /** Records that the lock's trial ran to its end. */

@@ -149,7 +149,7 @@ public record ConditionResult(Condition condition, Status status, String detail,
                 if (check.category() != Category.SAFETY || !created.contains(condition)) {
                     continue;
                 }
-                if (result == null || result.outcome() == CheckResult.Outcome.MISSING) {
+                if (result == null || result.outcome() == CheckResult.Outcome.MISSING || trials.missedRace()) {
                     absent++;
                 } else if (result.isPassed() && !trials.wasInjected(condition)) {
                     skips.add("\"" + check.title() + "\" passed without injecting it");

@@ -151,7 +151,8 @@ public record Headline(String subject, Status status, String detail) {
                         checks,
                         r -> r.reason() == SkipReason.NO_HOOK || r.reason() == SkipReason.NOT_INJECTABLE)
                 .size();
-        boolean complete = passed > 0 && failed == 0 && absent == 0;
+        boolean missedRace = checks.stream().map(report::conditions).anyMatch(ConditionLog::missedRace);
+        boolean complete = passed > 0 && failed == 0 && absent == 0 && !missedRace;
         return new Headline(
                 subject, complete ? Status.PASSED : Status.NOT_TESTED, counts(passed, failed, absent, withoutHook));
     }

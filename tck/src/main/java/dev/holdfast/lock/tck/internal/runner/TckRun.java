@@ -65,6 +65,7 @@ public final class TckRun {
     private boolean partial;
     private boolean onlyReaders;
     private boolean routesBypassed;
+    private boolean expiryUnknown;
     private volatile LeaseChoice leaseChoice = LeaseChoice.FIXED;
     private final SetupProblems setupProblems = new SetupProblems(harness -> newContext(null, harness));
     private final AtomicInteger blockedChecks = new AtomicInteger();
@@ -204,7 +205,9 @@ public final class TckRun {
             failure = setupProblems.measureExpiry(harness);
         }
         if (failure != null && !isSkip(failure)) {
-            report.addNote("The checks may have missed a race with the expiry, because its measurement failed: "
+            expiryUnknown = true;
+            report.addNote("No race with the lock's expiry counts as passed. Repeat the run, and declare a constant"
+                    + " expiry with AdapterTck.lease. The measurement of the expiry failed: "
                     + Objects.requireNonNullElse(failure.getMessage(), failure));
         }
     }
@@ -309,6 +312,9 @@ public final class TckRun {
                     .replaceAll(cell -> cell.counterExample().isEmpty()
                             ? MatrixCell.untested(cell.property(), cell.fault(), ctx.effective(), reason)
                             : cell);
+        }
+        if (failure == null && expiryUnknown && ctx.reliesOnExpiry()) {
+            failure = ctx.missedRace("the lock's expiry could not be measured");
         }
         ctx.cells().forEach(report::add);
         ctx.conditions().setFaultFreeUntil(ctx.history().faultFreeUntil());

@@ -150,6 +150,9 @@ public final class InterleavingSweep {
         ctx.assumeApplicable(
                 trials.stream().anyMatch(InterleavingTrial::createdRace),
                 "a caller does not give up a delayed request and take the lock over another connection");
+        if (trials.stream().noneMatch(InterleavingTrial::heldRequest)) {
+            throw ctx.missedRace("the route held back no request in any trial");
+        }
     }
 
     private int countRequests(Modes modes, SweptOperation operation) throws Exception {

@@ -109,6 +109,7 @@ public final class InterleavingTrial {
     private @Nullable Lease rivalsLease;
     private boolean revoked;
     private boolean reset;
+    private volatile boolean heldRequest;
     private volatile boolean sameCallerWasProbed;
 
     /** The time from the start of the rival's wait until the held request made its call block, if that happened. */
@@ -246,6 +247,11 @@ public final class InterleavingTrial {
                 });
     }
 
+    /** Returns whether the operation sent the request that this trial holds back. */
+    boolean heldRequest() {
+        return heldRequest;
+    }
+
     /** Returns whether the trial created the race without which its check must not pass. */
     boolean createdRace() {
         if (!plan.rival().isSameCaller()) {
@@ -287,16 +293,14 @@ public final class InterleavingTrial {
     }
 
     private void run(Action race) throws Exception {
-        boolean held;
         try {
-            held = startAndAwaitHeldRequest();
+            heldRequest = startAndAwaitHeldRequest();
         } catch (MissingHook e) {
             if (!plan.rival().isSameCaller() || plan.index() == 0) {
                 throw e;
             }
-            held = false;
         }
-        if (!held) {
+        if (!heldRequest) {
             ctx.log(plan + " was not held back this time");
             client.route().mend();
             client.close();
