@@ -10,6 +10,7 @@ import dev.holdfast.lock.spi.support.PollingBackend;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -137,10 +138,14 @@ class PollingBackendTest extends VirtualTimeTestBase {
 
     /** Returns how long the client waits for a lock that another holder frees after the given time. */
     private Duration waitFor(LockClient client, Duration hold) throws InterruptedException {
+        return waitFor(client, "x", hold);
+    }
+
+    private Duration waitFor(LockClient client, String name, Duration hold) throws InterruptedException {
         long from = time.nanoTime();
-        owners.put("x", "another");
-        time.schedule(() -> owners.remove("x"), from + hold.toNanos());
-        client.acquire(X).close();
+        owners.put(name, "another");
+        time.schedule(() -> owners.remove(name), from + hold.toNanos());
+        client.acquire(LockRequest.of(name)).close();
         return since(from);
     }
 
@@ -156,7 +161,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
                         long limit = Math.max(ms(10).toNanos(), Math.min(ms(100).toNanos(), waited / 4));
                         assertThat(takeTimes.get(i) - takeTimes.get(i - 1)).isBetween(limit / 2 - 1, limit);
                     }
-                    time.sleep(ms(200));
+                    time.sleep(ms(600));
                 }
             }
         });
@@ -171,6 +176,43 @@ class PollingBackendTest extends VirtualTimeTestBase {
                 assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
                 time.sleep(ms(200));
                 assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
+            }
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 50, 100", "10, 50, 100", "45, 5, 10"})
+    void shortWaitsAddUpUnlessTheTimeBetweenThemIsLonger(int idleMillis, int shortest, int longest) throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                for (int i = 0; i < 100; i++) {
+                    waitFor(client, ms(30));
+                    time.sleep(ms(idleMillis));
+                }
+                time.sleep(ms(200));
+                assertThat(waitFor(client, ms(1))).isBetween(ms(shortest), ms(longest));
+            }
+        });
+    }
+
+    @Test
+    void briefWaitsForManyNamesKeepTheQuickPolls() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                List<CompletableFuture<Duration>> callers = new ArrayList<>();
+                for (int i = 0; i < 24; i++) {
+                    String prefix = i + "/";
+                    callers.add(start(() -> {
+                        List<Duration> waits = new ArrayList<>();
+                        for (int call = 0; call < 30; call++) {
+                            waits.add(waitFor(client, prefix + call % 10, ms(25)));
+                        }
+                        return Collections.max(waits);
+                    }));
+                }
+                for (CompletableFuture<Duration> caller : callers) {
+                    assertThat(join(caller)).isLessThan(ms(35));
+                }
             }
         });
     }

@@ -13,7 +13,8 @@ import java.util.Map;
  * is a quarter of the time waited so far, but between a tenth of the poll interval and all of it.
  *
  * <p>On a crowded lock, quick polls would add load and let new waiters overtake old ones. The pauses therefore keep their
- * full length after a long wait for that lock, and while the client waits for many locks. This class is thread-safe.
+ * full length after a long wait for that lock, and while the client waits for many locks. A client that keeps winning
+ * never waits long, so its earlier waits count too, less the time between them. This class is thread-safe.
  */
 public final class QuickPolls {
     private static final int INTERVALS_OF_A_LONG_WAIT = 5;
@@ -24,12 +25,23 @@ public final class QuickPolls {
     /** Bounds both the memory and the additional requests. */
     private static final int MAX_NAMES = 32;
 
-    /** The client's refusals for one name since its last grant. They can span several calls with short waits. */
-    private record Wait(long startedAt, long forgetAt) {}
+    /**
+     * The client's refusals for one name since its last grant. They can span several calls with short waits.
+     *
+     * @param carried the nanoseconds of earlier waits that still counted at the start
+     * @param nextPollBy the latest end of the current pause
+     */
+    private record Wait(long startedAt, long carried, long nextPollBy) {
+        long totalAt(long now) {
+            return carried + (now - startedAt);
+        }
+    }
 
     private final Mutex mutex = new Mutex();
     private final Map<String, Wait> waits = new HashMap<>();
     private final Map<String, Long> crowdedUntil = new HashMap<>();
+    /** When a name's earlier waits stop counting. An entry lasts no longer than those waits did, so there are few. */
+    private final Map<String, Long> drainedAt = new HashMap<>();
 
     /** Records a refusal, and returns the part of the backend's delay that the waiter should pause, in nanoseconds. */
     public long pause(String name, long delay, Duration interval, long now) {
@@ -38,16 +50,18 @@ public final class QuickPolls {
 
     /** Returns the share of the delay, from 0.1 to 1. */
     private double share(String name, long interval, long now) {
-        waits.values().removeIf(wait -> now - wait.forgetAt() >= 0);
+        waits.values().removeIf(wait -> now - wait.nextPollBy() >= MAX_GAP);
         crowdedUntil.values().removeIf(until -> now - until >= 0);
         Wait earlier = waits.get(name);
         if (earlier == null && isFull()) {
             return 1;
         }
-        long startedAt = earlier == null ? now : earlier.startedAt();
-        waits.put(name, new Wait(startedAt, now + interval + MAX_GAP));
-        double intervals = (double) (now - startedAt) / interval;
-        if (intervals > INTERVALS_OF_A_LONG_WAIT) {
+        Wait wait = earlier == null
+                ? new Wait(now, Math.max(0, drainedAt.getOrDefault(name, now) - now), now + interval)
+                : new Wait(earlier.startedAt(), earlier.carried(), now + interval);
+        waits.put(name, wait);
+        double intervals = (double) (now - wait.startedAt()) / interval;
+        if (wait.totalAt(now) > INTERVALS_OF_A_LONG_WAIT * interval) {
             crowdedUntil.put(name, now + INTERVALS_OF_CROWDING * interval);
         }
         return crowdedUntil.containsKey(name) || isFull() ? 1 : Math.min(1, Math.max(0.1, intervals / 4));
@@ -57,15 +71,25 @@ public final class QuickPolls {
         return Math.max(waits.size(), crowdedUntil.size()) >= MAX_NAMES;
     }
 
-    public void recordGrant(String name) {
-        mutex.run(() -> waits.remove(name));
+    /** Ends the wait for a name, and carries its time over to the next one. */
+    public void recordGrant(String name, Duration interval, long now) {
+        mutex.run(() -> {
+            Wait wait = waits.remove(name);
+            if (wait != null) {
+                // A caller that timed out has not waited until this grant.
+                long end = now - Math.max(0, now - wait.nextPollBy());
+                long limit = INTERVALS_OF_A_LONG_WAIT * Durations.nanos(interval);
+                drainedAt.values().removeIf(at -> now - at >= 0);
+                drainedAt.put(name, end + Math.min(wait.totalAt(end), limit));
+            }
+        });
     }
 
     /** Treats the next wait as long from its start, because the holders keep this lock for long, as in an election. */
     public void expectLongWait(String name, long now) {
         mutex.run(() -> {
             if (!isFull()) {
-                waits.put(name, new Wait(now - RequestSpec.UNLIMITED, now + MAX_GAP));
+                waits.put(name, new Wait(now - RequestSpec.UNLIMITED, 0, now));
             }
         });
     }
