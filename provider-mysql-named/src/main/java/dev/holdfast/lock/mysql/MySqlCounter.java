@@ -44,6 +44,24 @@ final class MySqlCounter {
 
     /** Creates the table if necessary and checks that the user may update it, so that errors surface at open. */
     int prepare(MySqlSession session) throws SQLException {
+        return repeatAfterConflict(session, this::prepareOnce);
+    }
+
+    /** Clients that create the rows together can deadlock, and on Galera one client's DDL aborts the others' statements. */
+    private static <T> T repeatAfterConflict(MySqlSession session, MySqlSession.Request<T> request)
+            throws SQLException {
+        while (true) {
+            try {
+                return request.run(session);
+            } catch (SQLException e) {
+                if (!MySqlErrors.isConflict(e) || session.isPastDeadline()) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private int prepareOnce(MySqlSession session) throws SQLException {
         if (!isComplete(session)) {
             create(session);
         }
@@ -89,7 +107,8 @@ final class MySqlCounter {
                     MySqlErrors.NO_SUCH_TABLE);
         }
         session.statement().execute(CREATE_TABLE);
-        session.statement().execute(INSERT_ROWS);
+        // A lazy client first gets here during an acquire.
+        repeatAfterConflict(session, same -> same.statement().execute(INSERT_ROWS));
     }
 
     /**

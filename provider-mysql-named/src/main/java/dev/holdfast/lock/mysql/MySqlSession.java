@@ -131,6 +131,10 @@ final class MySqlSession implements SqlSession {
         requestDeadline = time.nanoTime() + timeoutNanos;
     }
 
+    boolean isPastDeadline() {
+        return Deadlines.hasPassed(time, requestDeadline);
+    }
+
     @Override
     public Statement statement() throws SQLException {
         applyDeadline();

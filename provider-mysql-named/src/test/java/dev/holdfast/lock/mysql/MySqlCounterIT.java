@@ -10,14 +10,21 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TokenCounter;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
 import java.sql.Statement;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the counter table: creating it, raising it, and the values of tokens. */
 class MySqlCounterIT {
@@ -50,6 +57,36 @@ class MySqlCounterIT {
             ((TokenCounter) backend).raiseTokensAbove(floor, Wait.inMillis(10_000));
         } finally {
             backend.close();
+        }
+    }
+
+    /** Two inserts that wait for the same uncommitted row deadlock when that row is rolled back. */
+    @ParameterizedTest
+    @ValueSource(strings = {"true", "lazy"})
+    void clientsThatDeadlockOverTheFirstRowsAllStart(String createTable) throws Exception {
+        try (Connection admin = server.admin();
+                Statement blocker = admin.createStatement()) {
+            for (String sql : List.of(
+                    "USE counters", MySqlCounter.CREATE_TABLE, "BEGIN", "INSERT INTO holdfast_token VALUES (0, 0)")) {
+                blocker.execute(sql);
+            }
+            List<CompletableFuture<Boolean>> starts = Stream.of("a", "b", "c")
+                    .map(name -> Background.start(() -> {
+                        try (LockClient client = open(
+                                options().option("create-table", createTable).option("operation-timeout", "30s"))) {
+                            return client.tryRun(LockRequest.of(name), lease -> {});
+                        }
+                    }))
+                    .toList();
+            Wait.until(
+                    "all clients wait for the row",
+                    () -> server.queryNumber(
+                                    "SELECT COUNT(*) FROM performance_schema.data_locks WHERE LOCK_STATUS='WAITING'")
+                            == starts.size());
+            blocker.execute("ROLLBACK");
+            for (CompletableFuture<Boolean> start : starts) {
+                assertThat(start.get()).isTrue();
+            }
         }
     }
 
