@@ -15,7 +15,7 @@ final class LeaseSession implements SqlSession {
     private static final String SHOW_VARIABLES = "SHOW SESSION VARIABLES WHERE Variable_name IN ("
             + "'version','server_uuid','server_id','hostname','port','datadir','log_bin','binlog_format',"
             + "'wsrep_on','wsrep_provider','wsrep_sync_wait','autocommit','transaction_isolation','tx_isolation',"
-            + "'lock_wait_timeout','innodb_lock_wait_timeout')";
+            + "'wsrep_dirty_reads','lock_wait_timeout','innodb_lock_wait_timeout')";
 
     private final Connection connection;
     private final boolean borrowed;
@@ -69,6 +69,8 @@ final class LeaseSession implements SqlSession {
         if (galera) {
             // A node must apply earlier commits first, or a release could miss a grant that another node made.
             changes.put("wsrep_sync_wait", "7");
+            // With dirty reads, a node outside the majority would skip that wait, and confirm a revoked lease.
+            changes.put("wsrep_dirty_reads", "OFF");
         }
         setVariables = setStatement(changes);
         variables.keySet().retainAll(changes.keySet());

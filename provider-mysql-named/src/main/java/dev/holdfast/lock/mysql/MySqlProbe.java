@@ -50,9 +50,9 @@ record MySqlProbe(
         }
         ReplicationProbe replication = session.dialect() == MySqlDialect.MARIADB
                 ? ReplicationProbe.readMariaDb(session)
-                : ReplicationProbe.readMySql(session, version, isTrue(variables.get("log_bin")));
+                : ReplicationProbe.readMySql(session, version, serverUuid(variables), isTrue(variables.get("log_bin")));
         SemiSync semiSync = settings.assumes(Assumption.LOSSLESS_FAILOVER) && session.dialect() == MySqlDialect.MYSQL
-                ? SemiSync.probe(session, version)
+                ? SemiSync.probe(session, version, serverUuid(variables))
                 : SemiSync.UNKNOWN;
         return new MySqlProbe(variables, session.schema(), replication, semiSync, JdbcRouting.of(session.url()));
     }

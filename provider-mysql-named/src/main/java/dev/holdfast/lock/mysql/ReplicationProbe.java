@@ -32,18 +32,20 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
         UNKNOWN
     }
 
-    static ReplicationProbe readMySql(SqlSession session, String version, boolean binaryLog) throws SQLException {
+    static ReplicationProbe readMySql(SqlSession session, String version, String serverUuid, boolean binaryLog)
+            throws SQLException {
         // MySQL 8.4 removed the old statement names, and early 8.0 releases lack the new ones.
         boolean oldNames = MySqlDialect.isBefore(version, 8, 4);
-        int readers = binaryLog ? countLogReaders(session) : 0;
-        int replicas = binaryLog ? countReplicas(session, oldNames, readers) : 0;
+        int readers = binaryLog ? countLogReaders(session, serverUuid) : 0;
+        int replicas = binaryLog ? countReplicas(session, serverUuid, oldNames, readers) : 0;
         boolean wasReplica = hasStatus(
                 session, "'Com_change_master','Com_change_replication_source','Com_slave_stop','Com_replica_stop'");
         boolean hadReplica = binaryLog
                 && replicas == 0
-                && countRows(
+                && selectCount(
                                 session,
-                                "SELECT 1 FROM performance_schema.events_statements_summary_global_by_event_name"
+                                serverUuid,
+                                "COUNT(*) FROM performance_schema.events_statements_summary_global_by_event_name"
                                         + " WHERE EVENT_NAME LIKE 'statement/com/Register %' AND COUNT_STAR>0")
                         > 0;
         // The second counter exists in Percona Server.
@@ -82,27 +84,40 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
      * this method counts the readers of the log that have announced a server UUID, which backup and change capture tools
      * do not do. If the user may not see that either, every reader counts.
      */
-    private static int countReplicas(SqlSession session, boolean oldNames, int readers) throws SQLException {
+    private static int countReplicas(SqlSession session, String serverUuid, boolean oldNames, int readers)
+            throws SQLException {
         int listed = countRows(session, oldNames ? "SHOW SLAVE HOSTS" : "SHOW REPLICAS");
         if (listed != UNKNOWN || readers <= 0) {
             return listed != UNKNOWN ? listed : readers;
         }
-        int announced = countRows(
+        int announced = selectCount(
                 session,
-                "SELECT DISTINCT THREAD_ID FROM performance_schema.user_variables_by_thread"
+                serverUuid,
+                "COUNT(DISTINCT THREAD_ID) FROM performance_schema.user_variables_by_thread"
                         + " WHERE VARIABLE_NAME IN ('replica_uuid','slave_uuid')");
         return announced == UNKNOWN ? readers : announced;
     }
 
-    private static int countLogReaders(SqlSession session) throws SQLException {
-        try {
-            // The sum is NULL if performance_schema is disabled.
-            Long senders = MySqlSession.firstLong(session.statement()
-                    .executeQuery(
-                            "SELECT SUM(PROCESSLIST_COMMAND LIKE 'Binlog Dump%') FROM performance_schema.threads"));
-            return senders == null || hasStatus(session, "'Performance_schema_thread_instances_lost'")
-                    ? UNKNOWN
-                    : senders.intValue();
+    private static int countLogReaders(SqlSession session, String serverUuid) throws SQLException {
+        // The sum is NULL if performance_schema is disabled.
+        int senders = selectCount(
+                session, serverUuid, "SUM(PROCESSLIST_COMMAND LIKE 'Binlog Dump%') FROM performance_schema.threads");
+        return senders == UNKNOWN || hasStatus(session, "'Performance_schema_thread_instances_lost'")
+                ? UNKNOWN
+                : senders;
+    }
+
+    /**
+     * Selects a count of replicas or of their traces. If a proxy sends the query to another server, the result says
+     * nothing about the probed one, and the other server counts as its replica.
+     */
+    private static int selectCount(SqlSession session, String serverUuid, String count) throws SQLException {
+        try (ResultSet row = session.statement().executeQuery("SELECT @@server_uuid," + count)) {
+            row.next();
+            if (!serverUuid.equals(row.getString(1))) {
+                return 1;
+            }
+            return row.getObject(2) == null ? UNKNOWN : row.getInt(2);
         } catch (SQLException e) {
             MySqlErrors.rethrowIfTemporary(e);
             return UNKNOWN;

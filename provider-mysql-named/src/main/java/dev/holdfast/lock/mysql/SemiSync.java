@@ -29,12 +29,13 @@ record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
     /** Every user may read this table, also with {@code performance_schema} disabled. */
     private static final String QUERY = "SELECT @@session.sql_log_bin AND @@session.binlog_format='ROW',"
             + "MAX(VARIABLE_NAME LIKE '%status' AND VARIABLE_VALUE='ON'),"
-            + "MAX(IF(VARIABLE_NAME LIKE '%no_tx',VARIABLE_VALUE,NULL)) FROM performance_schema.global_status"
+            + "MAX(IF(VARIABLE_NAME LIKE '%no_tx',VARIABLE_VALUE,NULL)),@@server_uuid"
+            + " FROM performance_schema.global_status"
             + " WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status','Rpl_semi_sync_source_no_tx')";
 
     /** Reads the state for a probe, which also checks the filters of the binary log. They change only at a restart. */
-    static SemiSync probe(SqlSession session, String version) throws SQLException {
-        return logsSchema(session, version) ? read(session) : UNKNOWN;
+    static SemiSync probe(SqlSession session, String version, String serverUuid) throws SQLException {
+        return logsSchema(session, version) ? read(session, serverUuid) : UNKNOWN;
     }
 
     /** A commit that a filter keeps out of the log waits for no replica, and no counter reveals that. */
@@ -56,10 +57,13 @@ record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
         }
     }
 
-    static SemiSync read(SqlSession session) throws SQLException {
+    /** Returns the state of the given server, or {@link #UNKNOWN} if a proxy sent the query to another one. */
+    static SemiSync read(SqlSession session, String serverUuid) throws SQLException {
         try (ResultSet row = session.statement().executeQuery(QUERY)) {
             row.next();
-            return new SemiSync(row.getBoolean(1), row.getBoolean(2), row.getLong(3));
+            return serverUuid.equals(row.getString(4))
+                    ? new SemiSync(row.getBoolean(1), row.getBoolean(2), row.getLong(3))
+                    : UNKNOWN;
         } catch (SQLException e) {
             MySqlErrors.rethrowIfTemporary(e);
             return UNKNOWN;
@@ -72,9 +76,9 @@ record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
             return Optional.of("the client can verify only MySQL's semisynchronous replication");
         }
         if (!probe.isOn("log_bin") || !probe.semiSync().rowLogged()) {
-            return Optional.of(
-                    "tokens may not be written to the binary log as rows; set log_bin and binlog_format ROW,"
-                            + " remove binlog-do-db and binlog-ignore-db, and grant REPLICATION CLIENT, which shows these filters");
+            return Optional.of("tokens may not be written to the binary log as rows; set log_bin and binlog_format ROW,"
+                    + " remove binlog-do-db and binlog-ignore-db, and grant REPLICATION CLIENT, which shows these filters;"
+                    + " a proxy must send every statement to the primary");
         }
         if (!probe.isOn("rpl_semi_sync_source_enabled") || !probe.semiSync().active()) {
             return Optional.of("commits do not wait for a replica; set rpl_semi_sync_source_enabled ON, and connect a"

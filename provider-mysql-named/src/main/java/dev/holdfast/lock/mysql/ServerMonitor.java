@@ -118,7 +118,7 @@ final class ServerMonitor {
         if (before.lossless().isEmpty() && assessment().lossless().isEmpty()) {
             return;
         }
-        if (!before.lossless().equals(Optional.of(SemiSync.read(session)))) {
+        if (!before.lossless().equals(Optional.of(SemiSync.read(session, session.serverUuid())))) {
             probe(session);
             throw MySqlErrors.unreplicated();
         }

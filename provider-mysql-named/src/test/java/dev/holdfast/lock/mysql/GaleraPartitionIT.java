@@ -9,6 +9,10 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.Hold;
+import dev.holdfast.lock.spi.HoldState;
+import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;
@@ -83,6 +87,30 @@ class GaleraPartitionIT {
                 try (Lease last = minority.acquire(request(lease.name()).waitUpTo(WAIT))) {
                     assertThat(last.token()).isGreaterThan(lease.token());
                 }
+            }
+        }
+    }
+
+    @Test
+    void minorityConfirmsNoLeaseEvenWithDirtyReads() throws Exception {
+        Machine.assumeInjectable(Fault.NODE_PARTITION);
+        try (GaleraCluster cluster = GaleraCluster.start(TestServer.PASSWORD, TestServer.SCHEMA)) {
+            Node isolated = cluster.nodes().get(0);
+            new TestServer(isolated).run("SET GLOBAL wsrep_dirty_reads = ON");
+            LockBackend backend = LeaseTableFixture.openBackend(options(isolated.address()));
+            try {
+                Hold hold = LeaseTableFixture.take(backend, "checked");
+                assertThat(hold.renew(Duration.ofHours(1), Wait.inMillis(10_000)))
+                        .isInstanceOf(HoldState.Held.class);
+                assertThat(hold.check(Wait.inMillis(10_000))).isInstanceOf(HoldState.Held.class);
+
+                isolated.isolate();
+                Wait.until(
+                        "the node knows that it has no quorum",
+                        () -> cluster.status(isolated, "wsrep_cluster_status").equals("non-Primary"));
+                assertThatThrownBy(() -> hold.check(Wait.inMillis(2000))).isInstanceOf(BackendException.class);
+            } finally {
+                backend.close();
             }
         }
     }

@@ -33,6 +33,16 @@ final class Intercepted {
         });
     }
 
+    /** Returns a proxy that sends each SELECT to the replica, unless the statement locks or uses a user variable. */
+    static DataSource readsFrom(Connection replica, DataSource primary) {
+        return wrap(DataSource.class, primary, (target, method, arguments, original) -> {
+            String sql = method.equals("executeQuery") && arguments != null ? (String) arguments[0] : "";
+            return sql.matches("SELECT(?!.*(FOR UPDATE|_LOCK|@holdfast)).*")
+                    ? replica.createStatement().executeQuery(sql)
+                    : original.call();
+        });
+    }
+
     /** Returns a data source whose generated keys are changed. The key 0 means none. */
     static DataSource generatedKeys(DataSource source, LongUnaryOperator change) {
         return wrap(DataSource.class, source, (target, method, arguments, original) -> {

@@ -13,6 +13,9 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.spi.Hold;
+import dev.holdfast.lock.spi.HoldState;
+import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.JdbcPool;
@@ -92,6 +95,25 @@ abstract class LeaseConnectionsContract extends LeaseTableFixture {
             server.run("SET GLOBAL read_only = OFF");
             assertThat(rival.tryAcquire(JOB)).isEmpty();
             assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
+        }
+    }
+
+    @Test
+    void checkWritesNothingAndNeedsAWritableServer() throws Exception {
+        LockBackend backend = openBackend(server.options());
+        try {
+            Hold hold = take(backend, "job");
+            String expiry = "SELECT CAST(expires_at AS CHAR) FROM holdfast_lease";
+            String before = server.queryOne(expiry);
+            assertThat(hold.check(Wait.inMillis(10_000))).isInstanceOf(HoldState.Held.class);
+            assertThat(server.queryOne(expiry)).isEqualTo(before);
+
+            server.run("SET GLOBAL read_only = ON");
+            assertThatThrownBy(() -> hold.check(Wait.inMillis(10_000))).hasMessageContaining("read-only");
+            server.run("SET GLOBAL read_only = OFF", "UPDATE holdfast_lease SET token = token + 1");
+            assertThat(hold.check(Wait.inMillis(10_000))).isInstanceOf(HoldState.Lost.class);
+        } finally {
+            backend.close();
         }
     }
 

@@ -4,6 +4,12 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.spi.AcquireResult;
+import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.Hold;
+import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.testing.TestAttempt;
+import dev.holdfast.lock.testing.Wait;
 import java.sql.SQLException;
 import java.time.Duration;
 import javax.sql.DataSource;
@@ -50,6 +56,15 @@ abstract class LeaseTableFixture {
 
     static LockClient open(DataSource source) {
         return Clients.open(source, "lease-table", "true");
+    }
+
+    static LockBackend openBackend(LockOptions.Builder options) throws BackendException {
+        return new MySqlLockProvider()
+                .open(options.option("lease-table", "true").build(), Wait.TIME);
+    }
+
+    static Hold take(LockBackend backend, String name) throws BackendException, InterruptedException {
+        return ((AcquireResult.Granted) backend.acquire(TestAttempt.of(name), Wait.inMillis(10_000))).hold();
     }
 
     static long tokenOf(LockClient client, LockRequest request) throws InterruptedException {

@@ -8,6 +8,7 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
+import java.sql.Connection;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
@@ -26,6 +27,17 @@ class LeaseTableIT {
     class Connections extends LeaseConnectionsContract {
         Connections() {
             super(TestServer.shared(), "mysql");
+        }
+    }
+
+    @Test
+    void tablesAreCheckedOnThePrimary() throws Exception {
+        TestServer primary = TestServer.shared();
+        try (Connection replica = TestServer.second().admin();
+                LockClient client = LeaseTableFixture.open(Intercepted.readsFrom(replica, primary.dataSource()))) {
+            assertThat(LeaseTableFixture.tokenOf(client, LeaseTableFixture.JOB)).isPositive();
+        } finally {
+            primary.run("DROP TABLE IF EXISTS holdfast_lease, holdfast_lease_floor");
         }
     }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.mysql.cj.NativeSession;
 import com.mysql.cj.jdbc.JdbcConnection;
+import com.mysql.cj.jdbc.MysqlDataSource;
 import com.mysql.cj.protocol.a.NativeConstants;
 import com.mysql.cj.protocol.a.NativeConstants.IntegerDataType;
 import com.mysql.cj.protocol.a.NativePacketPayload;
@@ -100,6 +101,42 @@ class MySqlFailoverIT {
     private static long nextToken(LockClient client) throws InterruptedException {
         try (Lease lease = client.acquire(request("token").waitUpTo(Duration.ofSeconds(30)))) {
             return lease.token();
+        }
+    }
+
+    @Test
+    void proxyThatReadsFromALaggingReplicaRaisesNoGuarantee() throws Exception {
+        follow(second, first);
+        second.run("STOP REPLICA SQL_THREAD");
+        first.run(
+                "CREATE USER least IDENTIFIED BY '" + TestServer.PASSWORD + "'",
+                "GRANT ALL ON app.* TO least",
+                "GRANT REPLICATION CLIENT ON *.* TO least",
+                "GRANT SELECT ON performance_schema.* TO least");
+        MysqlDataSource direct = first.dataSource();
+        direct.setUser("least");
+        try (Connection replica = second.admin()) {
+            for (String leaseTable : List.of("false", "true")) {
+                try (LockClient client = open(Intercepted.readsFrom(replica, direct), "lease-table", leaseTable)) {
+                    assertThat(client.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);
+                    assertThat(nextToken(client)).isPositive();
+                }
+            }
+        }
+    }
+
+    @Test
+    void anotherServerDoesNotVouchForLosslessReplication() throws Exception {
+        // The primary falls back to asynchronous replication, while the idle server's status stays on.
+        first.run(
+                "SET GLOBAL rpl_semi_sync_source_enabled=ON, rpl_semi_sync_source_timeout=1",
+                "CREATE TABLE unacknowledged (id INT)",
+                "SET GLOBAL rpl_semi_sync_source_timeout=4294967295");
+        second.run("SET GLOBAL rpl_semi_sync_source_enabled=ON");
+        try (Connection replica = second.admin();
+                LockClient client =
+                        open(Intercepted.readsFrom(replica, first.dataSource()), "assume", "lossless-failover")) {
+            assertThat(client.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);
         }
     }
 

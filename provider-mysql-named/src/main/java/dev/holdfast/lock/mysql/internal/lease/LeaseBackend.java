@@ -110,7 +110,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     protected boolean owns(Grant grant, Duration timeout) throws BackendException, InterruptedException {
-        return runIdempotent("a lease check", timeout, statement -> table.extend(statement, grant, Duration.ZERO));
+        return runIdempotent("a lease check", timeout, statement -> table.owns(statement, grant));
     }
 
     @Override

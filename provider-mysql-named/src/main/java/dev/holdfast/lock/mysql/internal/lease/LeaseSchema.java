@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /** Creates the tables, and checks that leases work on them. The tables are stored format 6, and never change. */
 final class LeaseSchema {
@@ -40,11 +41,8 @@ final class LeaseSchema {
             throw unsuitable("holdfast_lease or holdfast_lease_floor is not an InnoDB table, so a crash can lose"
                     + " leases or tokens; convert both with ALTER TABLE ... ENGINE=InnoDB");
         }
-        List<String> expiryType = query(
-                statement,
-                "SELECT CONCAT(DATA_TYPE, DATETIME_PRECISION) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA ="
-                        + " DATABASE() AND TABLE_NAME = 'holdfast_lease' AND COLUMN_NAME = 'expires_at'");
-        if (expiryType.stream().noneMatch("datetime6"::equalsIgnoreCase)) {
+        List<String> expiryType = show(statement, "COLUMNS FROM holdfast_lease", "expires_at");
+        if (expiryType.stream().noneMatch(type -> type.startsWith("datetime(6)"))) {
             throw unsuitable("holdfast_lease has no column expires_at of the type DATETIME(6), so leases could end"
                     + " early; define the tables as follows: " + migration());
         }
@@ -91,17 +89,20 @@ final class LeaseSchema {
     }
 
     private static List<String> engines(Statement statement) throws SQLException {
-        return query(
-                statement,
-                "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()"
-                        + " AND TABLE_NAME IN ('holdfast_lease', 'holdfast_lease_floor')");
+        return show(statement, "TABLE STATUS LIKE 'holdfast_lease%'", "holdfast_lease", "holdfast_lease_floor");
     }
 
-    private static List<String> query(Statement statement, String query) throws SQLException {
+    /**
+     * Runs a SHOW, and returns the second column of the named rows. A proxy could send a SELECT from {@code
+     * information_schema} to a replica, whose tables may differ.
+     */
+    private static List<String> show(Statement statement, String subject, String... names) throws SQLException {
         List<String> values = new ArrayList<>();
-        try (ResultSet rows = statement.executeQuery(query)) {
+        try (ResultSet rows = statement.executeQuery("SHOW " + subject)) {
             while (rows.next()) {
-                values.add(String.valueOf(rows.getString(1)));
+                if (Stream.of(names).anyMatch(rows.getString(1)::equalsIgnoreCase)) {
+                    values.add(String.valueOf(rows.getString(2)));
+                }
             }
         }
         return values;

@@ -24,7 +24,7 @@ import java.util.OptionalLong;
  * concurrent changes of a row commits. A statement sees the time at which it started, so a delay can make a free lock
  * seem busy, but never the reverse. The client counts a lease from before its request.
  *
- * <p>Every statement that confirms a lease moves the expiry by at least a microsecond. The confirmation is therefore a
+ * <p>Every acquire and renewal moves the expiry by at least a microsecond. Its confirmation is therefore a
  * commit, which a replica or a Galera minority cannot give, and which the driver counts even with {@code
  * useAffectedRows}.
  *
@@ -111,6 +111,16 @@ final class LeaseTable {
     /** Never shortens the lease, which may include a minimum hold time. */
     boolean extend(Statement statement, Grant grant, Duration lease) throws SQLException {
         return updateLease(statement, "expires_at = " + extended(lease), heldBy(grant));
+    }
+
+    /** Commits nothing. A proxy sends a locking read to the primary, and a Galera node first syncs with the majority. */
+    boolean owns(Statement statement, Grant grant) throws SQLException {
+        try (ResultSet row = statement.executeQuery(
+                "SELECT 1 FROM holdfast_lease WHERE " + WRITABLE + " AND " + heldBy(grant) + " FOR UPDATE")) {
+            return row.next();
+        } catch (SQLException e) {
+            throw explained(e);
+        }
     }
 
     boolean expireAfter(Statement statement, Grant grant, Duration remaining) throws SQLException {
