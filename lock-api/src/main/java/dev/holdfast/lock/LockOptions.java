@@ -232,6 +232,19 @@ public final class LockOptions {
     }
 
     /**
+     * For providers only: moves the options {@code user} and {@code password} into {@link #user()} and {@link
+     * #password()}, where they replace the URI's. A provider calls this method in {@code normalize}. An empty password
+     * without a user means no login, as when an environment variable is unset.
+     */
+    public LockOptions withLoginFromOptions() {
+        Builder builder = toBuilder().removeOption("user").removeOption("password");
+        option("user").ifPresent(builder::user);
+        boolean hasUser = builder.user != null && !builder.user.isEmpty();
+        option("password").ifPresent(given -> builder.password = given.isEmpty() && !hasUser ? null : given);
+        return builder.build();
+    }
+
+    /**
      * For providers only: returns the unparsed value of an option, for use in {@code normalize}. The name is compared
      * without regard to letter case, hyphens and underscores.
      *

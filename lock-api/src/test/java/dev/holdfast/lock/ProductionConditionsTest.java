@@ -140,6 +140,9 @@ class ProductionConditionsTest extends VirtualTimeTestBase {
     void aLazyClientOpensWithoutServersAndConnectsWithinAWait() throws Exception {
         provider.openFailure = down;
         timed(() -> {
+            assertThatThrownBy(this::open)
+                    .isInstanceOf(LockUnavailableException.class)
+                    .hasMessageContainingAll("connection refused", "connect=lazy");
             try (LockClient client = openLazily()) {
                 assertThat(client.guarantees().fencing()).isEqualTo(Fencing.NONE);
                 assertThat(client.observations()).singleElement().asString().contains("not connected");

@@ -99,6 +99,7 @@ class RedisConnectionsIT {
 
             assertWaitsForTheReplica(() -> new LettuceConnectionFactory(sentinels), servers);
             assertWaitsForTheReplica(() -> stopped(new JedisConnectionFactory(sentinels)), servers);
+            assertAcceptsAUserWithoutAPassword(servers);
             assertFollowsUrl(servers);
             assertFollowsCredentials(servers);
         }
@@ -115,6 +116,24 @@ class RedisConnectionsIT {
                 factory,
                 servers,
                 () -> assertThat(primary.call("INFO", "commandstats")).contains("cmdstat_wait:calls=2,"));
+    }
+
+    private void assertAcceptsAUserWithoutAPassword(RedisSentinels servers) {
+        RedisProcess primary = servers.primary();
+        RedisStandaloneConfiguration server = new RedisStandaloneConfiguration("127.0.0.1", primary.port());
+        server.setUsername("default");
+        server.setPassword("");
+        assertLocks(application, () -> new LettuceConnectionFactory(server), servers, () -> {});
+        assertLocks(withoutJedis, () -> new LettuceConnectionFactory(server), servers, () -> {});
+        assertLocks(application, () -> stopped(new JedisConnectionFactory(server)), servers, () -> {});
+
+        primary.call("ACL", "SETUSER", "locks", "on", ">a/b@c&d", "~*", "&*", "+@all");
+        server.setUsername("locks");
+        assertLocks(
+                application.withPropertyValues("holdfast.options.password=a/b@c&d"),
+                () -> new LettuceConnectionFactory(server),
+                servers,
+                () -> assertThat(primary.call("CLIENT", "LIST")).contains("user=locks"));
     }
 
     private void assertFollowsUrl(RedisSentinels servers) throws IOException {

@@ -120,6 +120,13 @@ class StartupTest {
     }
 
     @Test
+    void anInheritedOptionIsRefusedWithTheWayToUnsetIt() {
+        assertFails(
+                withoutUri.withPropertyValues("holdfast.uri=memory:", "holdfast.options.lease-table=true"),
+                "a blank value unsets");
+    }
+
+    @Test
     void enforcesRequirementsOnAClientOfTheApplication() {
         LockClient unfair = LockProviders.open("memory://unfair?fair=false");
         assertFails(

@@ -85,7 +85,9 @@ final class PemFiles {
                 .orElseThrow(
                         () -> new IOException("the file of tls-key has no unencrypted RSA, EC or Ed25519 key for the"
                                 + " first certificate in " + certificate
-                                + "; use that certificate's key, or decrypt it with openssl pkcs8 -topk8 -nocrypt"));
+                                + "; use that certificate's key as PEM or DER, in the format PKCS #8 (BEGIN PRIVATE KEY),"
+                                + " PKCS #1 (BEGIN RSA PRIVATE KEY) or SEC 1 (BEGIN EC PRIVATE KEY)."
+                                + " openssl pkcs8 -topk8 -nocrypt decrypts a key"));
         if (!belongTogether(privateKey, chain[0])) {
             throw new IOException(
                     "the key in the file of tls-key does not belong to the first certificate in " + certificate);

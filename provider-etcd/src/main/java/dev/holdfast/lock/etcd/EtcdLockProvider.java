@@ -54,6 +54,11 @@ public final class EtcdLockProvider implements LockProvider {
     }
 
     @Override
+    public LockOptions normalize(LockOptions options) {
+        return options.withLoginFromOptions();
+    }
+
+    @Override
     public LockGuarantees declared() {
         return EtcdGuarantees.DECLARED;
     }

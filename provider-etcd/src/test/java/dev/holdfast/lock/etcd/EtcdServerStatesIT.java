@@ -101,7 +101,10 @@ class EtcdServerStatesIT {
                     server.builder().user("app").password("secret").build();
             LockRequest request = LockRequest.of("x").lease(Duration.ofSeconds(4));
             LockClient holder = clients.open(options);
-            LockClient other = clients.open(options);
+            LockClient other = clients.open(server.builder()
+                    .option("user", "app")
+                    .option("password", "secret")
+                    .build());
             Lease held = holder.acquire(request);
             var waiter = Background.start(() -> other.acquire(request.waitUpTo(LONG_WAIT)));
             Wait.until(

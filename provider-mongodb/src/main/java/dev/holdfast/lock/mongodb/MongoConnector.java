@@ -74,7 +74,7 @@ final class MongoConnector {
 
     /** Translates the spellings of MongoDB's connection strings into this provider's options. */
     static LockOptions normalize(LockOptions options) {
-        LockOptions.Builder result = options.toBuilder();
+        LockOptions.Builder result = options.withLoginFromOptions().toBuilder();
         IGNORED.forEach(result::removeOption);
         rename(options, "ssl", "tls", result);
         rename(options, "tlsCAFile", "tls-ca", result);

@@ -133,6 +133,9 @@ class MongoDeploymentsIT {
             String tls = "?ssl=true&tlsCAFile=" + authority.certificate();
             assertSafeButNotTolerant(address + tls, "standalone");
             assertRefused(address.replace("+2", "+3") + tls, "rejected the login");
+            String asOptions = address.replace("app:hunter+2@", "") + tls + "&user=app&password=hunter+";
+            assertSafeButNotTolerant(asOptions + "2&namespace=options", "standalone");
+            assertRefused(asOptions + "3", "rejected the login");
             assertRefused(address + "/shop" + tls + "&authSource=admin", "readWrite");
             assertRefused(address + "?tls=true", "certif");
         }

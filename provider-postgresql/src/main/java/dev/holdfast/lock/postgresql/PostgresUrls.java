@@ -38,13 +38,11 @@ final class PostgresUrls {
     private PostgresUrls() {}
 
     static LockOptions normalize(LockOptions options) {
-        LockOptions.Builder result = options.toBuilder().allowColonsInNamespace();
+        LockOptions.Builder result = options.withLoginFromOptions().toBuilder().allowColonsInNamespace();
         IGNORED.forEach(result::removeOption);
         IGNORED_VALUES.forEach((name, value) ->
                 options.option(name).filter(value::equals).ifPresent(given -> result.removeOption(name)));
         take(options, result, "krbsrvname").ifPresent(name -> set(options, result, "kerberos-server-name", name));
-        take(options, result, "user").ifPresent(result::user);
-        take(options, result, "password").ifPresent(result::password);
         take(options, result, "currentSchema").ifPresent(path -> setSearchPath(options, result, path.strip()));
         normalizeTls(options, result);
         return result.build();

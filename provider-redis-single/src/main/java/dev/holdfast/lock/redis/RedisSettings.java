@@ -78,7 +78,8 @@ record RedisSettings(
      * @throws LockConfigurationException if an option contradicts the scheme
      */
     static LockOptions normalize(LockOptions options) {
-        LockOptions.Builder normalized = options.toBuilder().allowColonsInNamespace();
+        LockOptions.Builder normalized =
+                options.withLoginFromOptions().toBuilder().allowColonsInNamespace();
         if (ALIASES.contains(options.scheme())) {
             String[] productAndTopology = options.scheme().split("-", 2);
             if (productAndTopology[0].equals("rediss") || productAndTopology[0].equals("valkeys")) {

@@ -43,7 +43,8 @@ class RedisAclIT {
     private static final String[] DURABLE = {"--appendonly", "yes", "--appendfsync", "always"};
 
     private static LockBackend open(LockOptions options) throws BackendException {
-        return new RedisLockProvider().open(options, Wait.TIME);
+        RedisLockProvider provider = new RedisLockProvider();
+        return provider.open(provider.normalize(options), Wait.TIME);
     }
 
     @Test
@@ -184,6 +185,8 @@ class RedisAclIT {
             refused("redis://:wrong-hush@" + at, "WRONGPASS");
             refused("redis://nobody:wrong-hush@" + at, "WRONGPASS");
             observed("redis://:hush@" + at);
+            observed("redis://" + at + "?password=hush");
+            refused("redis://" + at + "?user=nobody&password=hush", "WRONGPASS");
             refused("redis://:hush@" + at + "/99", "out of range");
             try (Jedis admin = server.admin()) {
                 admin.auth("hush");

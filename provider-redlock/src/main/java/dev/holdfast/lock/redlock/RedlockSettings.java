@@ -50,7 +50,7 @@ record RedlockSettings(
     static LockOptions normalize(LockOptions options) {
         int hosts = options.hosts(0).size();
         LockOptions read = hosts < 3 || hosts % 2 == 0 ? options.withCredentialsPerHost() : options;
-        return read.toBuilder().allowColonsInNamespace().build();
+        return read.withLoginFromOptions().toBuilder().allowColonsInNamespace().build();
     }
 
     /**

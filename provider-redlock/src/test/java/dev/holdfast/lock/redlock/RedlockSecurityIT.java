@@ -129,6 +129,15 @@ class RedlockSecurityIT {
             try (LockClient client = open(nodes, right)) {
                 assertThat(client.acquire(REQUEST).release()).isEqualTo(ReleaseOutcome.RELEASED);
             }
+            try (LockClient client = open(
+                    nodes,
+                    options -> right.apply(options)
+                            .user("silent")
+                            .password("wrong-password")
+                            .option("user", "locks")
+                            .option("password", SECRET))) {
+                assertThat(client.acquire(REQUEST).release()).isEqualTo(ReleaseOutcome.RELEASED);
+            }
             assertThat(fails(nodes, tls(foreign, ours.issue("other", "client"))))
                     .isInstanceOf(LockRefusedException.class)
                     .hasMessageContaining("no TLS connection");

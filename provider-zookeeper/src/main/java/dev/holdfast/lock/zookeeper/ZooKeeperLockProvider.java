@@ -71,7 +71,7 @@ public final class ZooKeeperLockProvider implements LockProvider {
                             + " the password, and the znodes' ACLs name that identity, so a new password would lock"
                             + " the client out. Set a fixed password, or share a CuratorFramework that uses SASL"));
         }
-        return options;
+        return options.withLoginFromOptions();
     }
 
     @Override

@@ -33,7 +33,7 @@ class ZooKeeperAuthenticationIT extends SingleServerFixture {
     void onlyTheCreatingUserCanAccessNodes() throws Exception {
         String authenticated = "zookeeper://me:secret@" + server.servers() + "/private?session-timeout=4s";
         try (LockClient client = open(authenticated);
-                LockClient sameUser = open(authenticated);
+                LockClient sameUser = open(authenticated.replace("me:secret@", "") + "&user=me&password=secret");
                 LockClient anonymous = open(uri("/private"))) {
             try (Lease lease = client.acquire(request("x"))) {
                 assertThat(lease.isHeld()).isTrue();

@@ -10,6 +10,7 @@ import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockTimeoutException;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Require;
@@ -106,9 +107,11 @@ public final class LockEngine implements Semaphores.Engine {
         SpiLevel.requireCompatible(provider);
         LockOptions options = given;
         CredentialsRefresher credentials = null;
+        boolean mayBeLazy = false;
         try {
             options = normalize(provider, given);
             LockOptions.Reader reader = options.reader(provider.options());
+            mayBeLazy = reader.supports(LockOptions.LAZY_CONNECT);
             LockGuarantees declared = provider.declared(options);
             List<Require> allRequires = Stream.concat(reader.get(LockOptions.REQUIRE).stream(), requires.stream())
                     .toList();
@@ -141,7 +144,10 @@ public final class LockEngine implements Semaphores.Engine {
                 credentials.close();
             }
             Shutdown.closeClock(time);
-            throw EngineErrors.translateOpen("Cannot open " + options, e, credentials);
+            RuntimeException failure = EngineErrors.translateOpen("Cannot open " + options, e, credentials);
+            throw mayBeLazy && failure instanceof LockUnavailableException absent
+                    ? EngineErrors.suggestLazyConnect(absent)
+                    : failure;
         }
     }
 

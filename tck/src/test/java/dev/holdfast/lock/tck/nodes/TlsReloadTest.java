@@ -240,7 +240,7 @@ class TlsReloadTest {
                 traditional.replaceFirst("KEY-----\n", "$0Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n"))) {
             Files.writeString(both, encrypted + Files.readString(renewed.certificate()));
             assertThatThrownBy(() -> tls(authority.certificate(), new Identity(both, both)))
-                    .hasMessageContainingAll("no unencrypted", "-nocrypt");
+                    .hasMessageContainingAll("no unencrypted", "PEM or DER", "PKCS #8", "-nocrypt");
         }
     }
 

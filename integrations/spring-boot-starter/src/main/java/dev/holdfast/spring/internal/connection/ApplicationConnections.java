@@ -67,7 +67,13 @@ public final class ApplicationConnections implements AutoCloseable {
                     List.of("instances without holdfast.uri lock in the database of the MongoTemplate; set holdfast.uri"
                             + " to a URI with the database that all instances use, as in mongodb://host/shop"));
         }
-        return open(servers, "holdfast.uri");
+        try {
+            return open(servers, "holdfast.uri");
+        } catch (LockConfigurationException e) {
+            throw e.problems().stream().anyMatch(problem -> problem.startsWith("unknown option"))
+                    ? withRemedy(e, "a blank value unsets an option of another profile, as in holdfast.options.NAME=")
+                    : e;
+        }
     }
 
     private LockClient open(LockOptions servers, String origin) {
@@ -118,13 +124,18 @@ public final class ApplicationConnections implements AutoCloseable {
         try {
             return opening.get();
         } catch (LockConfigurationException e) {
-            String summary = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
-            String remedy = "the settings are those of " + origin + " and holdfast.options; to use others, set"
-                    + " holdfast.uri or define a LockClient bean";
-            throw new LockConfigurationException(
-                    summary.replaceFirst(":$", ""),
-                    Stream.concat(e.problems().stream(), Stream.of(remedy)).toList());
+            throw withRemedy(
+                    e,
+                    "the settings are those of " + origin + " and holdfast.options; to use others, set"
+                            + " holdfast.uri or define a LockClient bean");
         }
+    }
+
+    private static LockConfigurationException withRemedy(LockConfigurationException e, String remedy) {
+        String summary = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
+        return new LockConfigurationException(
+                summary.replaceFirst(":$", ""),
+                Stream.concat(e.problems().stream(), Stream.of(remedy)).toList());
     }
 
     @Override
@@ -215,7 +226,15 @@ public final class ApplicationConnections implements AutoCloseable {
                         + " tls-key");
             }
             JedisSettings settings = new JedisSettings(jedis);
-            return ApplicationConnections.this.open(settings.options(), settings::login, ORIGIN);
+            return open(settings.options(), settings::login);
+        }
+
+        private LockClient open(LockOptions servers, Supplier<Credentials> login) {
+            LockOptions own = properties.options("redis");
+            boolean ownPassword =
+                    own.option("password").or(() -> own.option("password-file")).isPresent();
+            return ApplicationConnections.this.open(
+                    servers, ownPassword ? login : () -> RedisConnectionSettings.asSent(login.get()), ORIGIN);
         }
 
         private LockClient open(LettuceSettings settings) {
@@ -227,7 +246,7 @@ public final class ApplicationConnections implements AutoCloseable {
                     && !sslBundle
                     && (ownTls || !settings.hasCustomTls())
                     && isPresent("redis.clients.jedis.Connection")) {
-                return ApplicationConnections.this.open(settings.options(), settings::login, ORIGIN);
+                return open(settings.options(), settings::login);
             }
             LettuceConnections lettuce = new LettuceConnections(settings);
             shutdown = lettuce::close;

@@ -75,4 +75,9 @@ final class RedisConnectionSettings {
     static Credentials login(@Nullable String user, char @Nullable [] password) {
         return new Credentials(user == null ? "" : user, password == null ? "" : new String(password));
     }
+
+    /** Drops a user without a password, because Spring Data Redis then connects without a login. */
+    static Credentials asSent(Credentials login) {
+        return login.password().isEmpty() ? login(null, null) : login;
+    }
 }

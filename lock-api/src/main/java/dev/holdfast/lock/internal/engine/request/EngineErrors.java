@@ -52,6 +52,14 @@ public final class EngineErrors {
                 : new IllegalStateException(operation, failure);
     }
 
+    /** Adds the remedy to the failure of an eager {@code open}. */
+    public static LockUnavailableException suggestLazyConnect(LockUnavailableException failure) {
+        return new LockUnavailableException(
+                failure.getMessage() + " (an application can start without its servers with the option connect=lazy)",
+                failure.getCause(),
+                failure.nodes());
+    }
+
     /** Like {@link #translateOpen}, but unmet requirements are a refusal, as they are for any other acquire. */
     public static RuntimeException translateLazyOpen(
             String operation, Throwable failure, @Nullable CredentialsRefresher credentials) {

@@ -51,7 +51,7 @@ public final class BackendDriver implements LockDriver {
         timeLender = ctx.clock().open(lender, LockOptions.builder("memory").build());
         time = new ShiftedTime(Objects.requireNonNull(lent.get()), ahead.toNanos());
         try {
-            backend = route.provider().open(options, time);
+            backend = route.provider().open(route.provider().normalize(options), time);
         } catch (BackendException e) {
             timeLender.close();
             throw unavailable(e);
