@@ -49,7 +49,8 @@ class RetryForTest extends VirtualTimeTestBase {
                     link.cut();
                     after(s(3), link::mend);
                     assertThat(join(tick(call, client))).isFalse();
-                    assertThat(since(from)).isBetween(s(3), ms(3500));
+                    // The longest backoff is 400 ms, plus up to 200 ms of jitter.
+                    assertThat(since(from)).isBetween(s(3), ms(3600));
                 });
             }
         });

@@ -76,7 +76,8 @@ class ZooKeeperSettingsTest {
                 .isInstanceOfSatisfying(
                         BackendException.class, e -> assertThat(e.kind()).isEqualTo(BackendException.Kind.UNAVAILABLE))
                 .hasMessageContaining("localhost:1");
-        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(700), Wait.limit(from, Duration.ofMillis(2000)));
+        // The limit is below the default of 5 s, and leaves time to load the classes of the client.
+        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(700), Wait.limit(from, Duration.ofMillis(4000)));
     }
 
     @Test
