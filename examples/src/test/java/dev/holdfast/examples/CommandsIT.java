@@ -93,6 +93,8 @@ class CommandsIT {
                     // The arguments name a server. AdaptersIT runs these examples on one.
                     assertThat(Class.forName("dev.holdfast.examples." + main).getMethods())
                             .anyMatch(method -> method.getName().equals("main"));
+                    // That test has JUnit on its class path, but the TCK also needs it among the script's libraries.
+                    assertThat(Path.of("target/lib")).isDirectoryContaining("glob:**junit-jupiter-api-*.jar");
                 } else {
                     assertThat(java("dev.holdfast.examples." + main, List.of())).isNotEmpty();
                 }
