@@ -220,6 +220,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
+            <?m2e ignore?>
             <goals>
               <goal>copy-dependencies</goal>
             </goals>

@@ -1,6 +1,8 @@
 /** One lock API for many backends, and the SPI by which they are found. */
 module dev.holdfast.lock {
     requires static transitive org.jspecify;
+    // Only the tests use this module. Eclipse ignores an --add-reads option that applies only to tests.
+    requires static java.logging;
 
     exports dev.holdfast.lock;
     exports dev.holdfast.lock.memory;

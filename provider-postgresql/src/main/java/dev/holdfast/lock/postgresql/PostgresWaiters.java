@@ -207,9 +207,10 @@ final class PostgresWaiters {
     void close() {
         closed = true;
         byName.values().forEach(Subscription::close);
+        Set<CompletableFuture<?>> departures = mutex.get(() -> Set.copyOf(leaving));
         try {
             time.await(
-                    CompletableFuture.allOf(mutex.get(() -> leaving.toArray(CompletableFuture<?>[]::new))),
+                    CompletableFuture.allOf(departures.toArray(CompletableFuture<?>[]::new)),
                     time.nanoTime() + CLOSE_WAIT);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

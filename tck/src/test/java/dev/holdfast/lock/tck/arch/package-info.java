@@ -1,4 +1,0 @@
-@NullMarked
-package dev.holdfast.lock.tck.arch;
-
-import org.jspecify.annotations.NullMarked;

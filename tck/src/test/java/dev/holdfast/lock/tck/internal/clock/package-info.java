@@ -1,4 +1,0 @@
-@NullMarked
-package dev.holdfast.lock.tck.internal.clock;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package dev.holdfast.lock.tck;
-
-import org.jspecify.annotations.NullMarked;

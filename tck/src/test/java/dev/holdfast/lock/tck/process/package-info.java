@@ -1,4 +1,0 @@
-@NullMarked
-package dev.holdfast.lock.tck.process;
-
-import org.jspecify.annotations.NullMarked;
