@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.logging.Logger;
+import org.junit.jupiter.api.condition.OS;
 
 /**
  * Runs the TCK from the command line, against the servers of a URI and a provider on the class path.
@@ -134,17 +135,21 @@ public final class Kit {
 
     /** Opens a client first, so that configuration errors are reported before any check runs. */
     private UriHarness harness(String uri) throws InterruptedException {
+        Map<UriHarness.Hook, String> commands = new EnumMap<>(UriHarness.Hook.class);
+        for (UriHarness.Hook hook : UriHarness.Hook.values()) {
+            List<String> given = arguments.getOrDefault(hook.toString(), List.of());
+            if (!given.isEmpty() && OS.WINDOWS.isCurrentOs()) {
+                throw new IllegalArgumentException(
+                        "--" + hook + " needs /bin/sh, which Windows lacks; omit the option, or run the TCK in WSL");
+            }
+            given.forEach(command -> commands.put(hook, command));
+        }
         LockOptions options = LockOptions.parse(uri);
         UriHarness.Timing timing = timing(options);
         LockProvider provider = LockProviders.all().stream()
                 .filter(p -> p.scheme().equals(options.scheme()))
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException("the URI has no scheme"));
-        Map<UriHarness.Hook, String> commands = new EnumMap<>(UriHarness.Hook.class);
-        for (UriHarness.Hook hook : UriHarness.Hook.values()) {
-            List<String> given = arguments.getOrDefault(hook.toString(), List.of());
-            given.forEach(command -> commands.put(hook, command));
-        }
         UriHarness harness = new UriHarness(provider, uri, timing, arguments.containsKey("direct"), commands);
         harness.setLeaseAdjustable(!arguments.containsKey("lease"));
         for (String revision : arguments.getOrDefault("spec-revision", List.of())) {

@@ -13,6 +13,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the command-line harness with shell commands for single nodes. */
@@ -24,6 +26,7 @@ class NodeCommandsTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs Linux or macOS for /bin/sh")
     void commandReceivesTheNode(@TempDir Path directory) throws Exception {
         Path killed = directory.resolve("killed");
         try (ServerSocket first = new ServerSocket(0, 5, InetAddress.getLoopbackAddress());
@@ -52,6 +55,7 @@ class NodeCommandsTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs Linux or macOS for /bin/sh")
     void failedCommandIsNamedButNotQuoted() {
         UriHarness harness = harness("memory://x", Map.of(Hook.WIPE, "PGPASSWORD=hunter2 false"));
         assertThatThrownBy(harness::wipe).hasMessage("the command of --wipe ended with status 1");

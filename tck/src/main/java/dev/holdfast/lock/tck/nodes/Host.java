@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.condition.OS;
 
 /** Detects and runs programs on the host machine. */
 final class Host {
@@ -43,9 +44,11 @@ final class Host {
     static String run(String... command) {
         try {
             ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
-            // ProcessBuilder searches only this JVM's own PATH, which often lacks /usr/sbin.
-            builder.command().set(0, find(command[0]).orElse(command[0]));
-            builder.environment().put("PATH", PATH);
+            if (!OS.WINDOWS.isCurrentOs()) {
+                // ProcessBuilder searches only this JVM's own PATH, which often lacks /usr/sbin.
+                builder.command().set(0, find(command[0]).orElse(command[0]));
+                builder.environment().put("PATH", PATH);
+            }
             Process process = builder.start();
             process.getOutputStream().close();
             String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

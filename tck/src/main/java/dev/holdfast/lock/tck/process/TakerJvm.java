@@ -6,6 +6,7 @@ import java.io.InputStreamReader;
 import java.io.OutputStreamWriter;
 import java.io.Writer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Deque;
@@ -24,6 +25,9 @@ final class TakerJvm {
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
+    /** Windows limits a command line to 32,767 characters. */
+    private static final int MAX_INLINE_CLASS_PATH = 30_000;
+
     private static final Deque<TakerJvm> IDLE = new ConcurrentLinkedDeque<>();
 
     private final Process process;
@@ -37,7 +41,7 @@ final class TakerJvm {
                         "-XX:TieredStopAtLevel=1",
                         "-Xmx128m",
                         "-cp",
-                        System.getProperty("java.class.path"),
+                        classPathArgument(),
                         LockTaker.class.getName())
                 .redirectError(ProcessBuilder.Redirect.DISCARD);
         builder.environment().putAll(environment);
@@ -46,6 +50,18 @@ final class TakerJvm {
         Thread reader = new Thread(this::read, "tck-taker");
         reader.setDaemon(true);
         reader.start();
+    }
+
+    /** Returns this JVM's class path or, if that is too long, a reference to an argument file that contains it. */
+    private static String classPathArgument() throws IOException {
+        String classPath = System.getProperty("java.class.path");
+        if (classPath.length() <= MAX_INLINE_CLASS_PATH) {
+            return classPath;
+        }
+        Path file = Files.createTempFile("holdfast-class-path", ".args");
+        file.toFile().deleteOnExit();
+        String quoted = '"' + classPath.replace("\\", "\\\\").replace("\"", "\\\"") + '"';
+        return "@" + Files.write(file, quoted.getBytes(System.getProperty("native.encoding", "UTF-8")));
     }
 
     /** Returns an idle JVM or starts one. The listener receives each line of its output. */

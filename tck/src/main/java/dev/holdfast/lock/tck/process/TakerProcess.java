@@ -1,5 +1,6 @@
 package dev.holdfast.lock.tck.process;
 
+import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.internal.history.ChildStalled;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +14,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.condition.OS;
 
 /** Controls a lock client in a child JVM that has the same class path. Not thread-safe. */
 public final class TakerProcess implements AutoCloseable {
@@ -219,8 +221,13 @@ public final class TakerProcess implements AutoCloseable {
 
     /**
      * Pauses the process with SIGSTOP, like a long garbage collection, and waits until the kernel reports it stopped.
+     *
+     * @throws MissingHook on Windows, which has no such signal
      */
     public void stop() throws IOException, InterruptedException {
+        if (OS.WINDOWS.isCurrentOs()) {
+            throw new MissingHook("pausing a process", "it needs Linux or macOS for SIGSTOP");
+        }
         stopped = true;
         signal("-STOP");
         awaitState("T");

@@ -3,13 +3,18 @@ package dev.holdfast.lock.tck.process;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.tck.MissingHook;
+import java.io.File;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
 /** Tests commands and signals to a child process that uses its own memory backend. */
 @Timeout(60)
@@ -33,6 +38,7 @@ class TakerProcessTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs Linux or macOS for SIGSTOP")
     void pausedOrBusyJvmIsKilledOnClose() throws Exception {
         History history = new History();
         TakerProcess stopped = TakerProcess.start("P", "memory:", history);
@@ -46,6 +52,19 @@ class TakerProcessTest {
         }
     }
 
+    /** The class path exceeds the limits of both Windows and Linux. An environment variable forces a new JVM. */
+    @Test
+    void startsWithAClassPathThatFitsNoCommandLine() throws Exception {
+        String classPath = System.getProperty("java.class.path");
+        System.setProperty(
+                "java.class.path", classPath + (File.pathSeparator + "no such jar ".repeat(10) + ".jar").repeat(1100));
+        try (TakerProcess taker = TakerProcess.start("P", "memory:", new History(), Map.of("NEW_JVM", "true"))) {
+            assertThat(taker.acquire("x", Duration.ZERO, LEASE)).startsWith("granted");
+        } finally {
+            System.setProperty("java.class.path", classPath);
+        }
+    }
+
     @Test
     void commandsSignalsAndHistory() throws Exception {
         History history = new History();
@@ -55,12 +74,17 @@ class TakerProcessTest {
             assertThat(taker.state("x")).isEqualTo("HELD");
             assertThat(taker.acquire("x", Duration.ofMillis(20), LEASE)).isEqualTo("busy");
             assertThat(taker.release("y")).startsWith("error");
-            taker.stop();
-            taker.send("state x");
-            assertThatThrownBy(() -> taker.answer(LEASE.plusMillis(200))).hasMessageContaining("no response");
-            taker.cont();
-            assertThat(taker.answer(LEASE.multipliedBy(10))).startsWith("LOST");
-            assertThat(taker.release("x")).isEqualTo("NOT_HELD");
+            if (OS.WINDOWS.isCurrentOs()) {
+                assertThatThrownBy(taker::stop).isInstanceOf(MissingHook.class).hasMessageContaining("SIGSTOP");
+                assertThat(taker.release("x")).isEqualTo("RELEASED");
+            } else {
+                taker.stop();
+                taker.send("state x");
+                assertThatThrownBy(() -> taker.answer(LEASE.plusMillis(200))).hasMessageContaining("no response");
+                taker.cont();
+                assertThat(taker.answer(LEASE.multipliedBy(10))).startsWith("LOST");
+                assertThat(taker.release("x")).isEqualTo("NOT_HELD");
+            }
             taker.send("loop x 5 1");
             taker.finishLoop("x", Duration.ofSeconds(10));
             assertThat(history.holds()).hasSize(6);

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.tck.internal.clock;
 
 import java.io.IOException;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,8 @@ import java.util.Map;
 import java.util.jar.JarEntry;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** An adjustable wall clock for child JVMs, on any operating system. The monotonic clock is not affected. */
 public final class JvmClock implements AutoCloseable {
@@ -50,7 +53,10 @@ public final class JvmClock implements AutoCloseable {
     /** Returns the environment variables that make a JVM use this clock. */
     public Map<String, String> environment() {
         var tck = JvmClock.class.getProtectionDomain().getCodeSource().getLocation();
-        String option = "-javaagent:" + agent + "=" + offsetFile.toUri() + " " + asm.toUri() + " " + tck;
+        // The JVM decodes an agent's arguments as UTF-8, but Windows passes them in its own code page.
+        String option = Stream.of(offsetFile.toUri(), asm.toUri(), URI.create(tck.toString()))
+                .map(URI::toASCIIString)
+                .collect(Collectors.joining(" ", "-javaagent:" + agent + "=", ""));
         return Map.of(OPTIONS, System.getenv().getOrDefault(OPTIONS, "") + " \"" + option + "\"");
     }
 

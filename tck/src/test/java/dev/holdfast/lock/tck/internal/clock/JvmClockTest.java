@@ -6,6 +6,8 @@ import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.nio.charset.Charset;
+import java.nio.charset.CharsetEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +25,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -30,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the agent from a path with spaces, in a JVM whose class path starts with an unusable ASM. */
+/** Runs the agent from a path with spaces and non-ASCII letters, in a JVM whose class path starts with an unusable ASM. */
 @Tag("slow")
 @Timeout(value = 90, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class JvmClockTest {
@@ -41,7 +45,11 @@ class JvmClockTest {
 
     @BeforeEach
     void start(@TempDir Path directory) throws IOException {
-        clock = new JvmClock(Files.createDirectory(directory.resolve("a user's files")));
+        CharsetEncoder fileNames =
+                Charset.forName(System.getProperty("native.encoding")).newEncoder();
+        String letters = Stream.of("한", "é").filter(fileNames::canEncode).collect(Collectors.joining());
+        // Windows cannot delete the clock's mapped file, which would fail the cleanup of a @TempDir.
+        clock = new JvmClock(Files.createTempDirectory("a user's files " + letters));
         Files.createFile(
                 Files.createDirectories(directory.resolve("org/objectweb/asm")).resolve("ClassReader.class"));
         ProcessBuilder builder = new ProcessBuilder(
