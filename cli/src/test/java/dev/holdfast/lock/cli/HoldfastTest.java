@@ -160,10 +160,11 @@ class HoldfastTest {
     @Test
     void programArgumentsArePassedUnchanged(@TempDir Path directory) throws IOException {
         String file = "@" + Files.writeString(directory.resolve("data"), "something else");
-        String test = "test \"$1\" = '" + file + "' && test \"$2\" = -- && test \"$3\" = --help && test $# = 3";
-        assertThat(run("run", "--name", "x", "memory:", "--", "sh", "-c", test, "sh", file, "--", "--help"))
-                .as("%s", err)
-                .isZero();
+        String[] arguments = {file, "--", "--help", "", "{\"a b\": \"c\\\"\"}", "\"quoted\"", "\"", "a\\b \"c\\"};
+        Path seen = directory.resolve("seen");
+        ChildJvm.Result result = Program.writingArguments(seen, arguments).run("--name", "x", "memory:");
+        assertThat(result.exit()).as(result.err()).isZero();
+        assertThat(Files.readAllLines(seen)).containsExactly(arguments);
     }
 
     @ParameterizedTest

@@ -77,21 +77,23 @@ class LabelsTest {
     })
     void runTakesItsLabelFromTheFlagOrTheUriOrTheProcess(String flag, String query, String label) throws Exception {
         Path id = directory.resolve("id");
-        String script = "printf %s $HOLDFAST_LEASE > '" + id + "'";
-        assertThat(inThisJvm("run", "--name=x", flag, "memory:" + query, "--", "sh", "-c", script)
+        assertThat(Program.writingVariables(id, "HOLDFAST_LEASE")
+                        .run("--name=x", flag, "memory:" + query)
                         .exit())
                 .isZero();
-        assertThat(Files.readString(id))
+        assertThat(Files.readString(id).strip())
                 .matches("[^.]+\\.[^.]+\\."
                         + label.replace("PID", "" + ProcessHandle.current().pid()));
     }
 
     @Test
-    void anEmptyLabelInTheUriSetsNone() {
-        String script = "case $HOLDFAST_LEASE in *.*.*) exit 1; esac";
-        assertThat(inThisJvm("run", "--name=x", "memory:?label=", "--", "sh", "-c", script)
+    void anEmptyLabelInTheUriSetsNone() throws Exception {
+        Path id = directory.resolve("id");
+        assertThat(Program.writingVariables(id, "HOLDFAST_LEASE")
+                        .run("--name=x", "memory:?label=")
                         .exit())
                 .isZero();
+        assertThat(Files.readString(id)).containsOnlyOnce(".");
     }
 
     @Test
@@ -104,9 +106,8 @@ class LabelsTest {
     @Test
     void theLossMessageShowsTheLabel() throws Exception {
         Path started = directory.resolve("started");
-        String script = "touch '" + started + "'; exec sleep 300";
         CompletableFuture<ChildJvm.Result> run = Background.start(
-                () -> inThisJvm("run", "--name=lost", "--label=job-7", "--lease=3s", URI, "--", "sh", "-c", script));
+                () -> Program.sleeping(started).run("--name=lost", "--label=job-7", "--lease=3s", URI));
         try (LockClient operator = LockProviders.open(URI)) {
             Wait.until("the program has started", () -> Files.exists(started) || run.isDone());
             // A stall of this JVM can end the lease first, with the same result.

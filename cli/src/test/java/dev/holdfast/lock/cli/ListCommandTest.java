@@ -52,7 +52,7 @@ class ListCommandTest {
 
     @Test
     void durationsAreSpelledAsInOptions() {
-        assertThat(output("run", "--name=d", "--wait=PT5S", "--lease=1m30s", "--grace=0.5s", "memory:", "--", "true"))
-                .isEmpty();
+        assertThat(Program.succeeding().run("--name=d", "--wait=PT5S", "--lease=1m30s", "--grace=0.5s", "memory:"))
+                .isEqualTo(new ChildJvm.Result(0, "", ""));
     }
 }

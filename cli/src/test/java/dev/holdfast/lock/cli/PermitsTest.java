@@ -28,21 +28,21 @@ class PermitsTest {
     @Test
     void runTakesAFreePermitAndPassesItsNumberAndLockName() throws Exception {
         Path seen = directory.resolve("seen");
-        String script = "echo $HOLDFAST_PERMIT $HOLDFAST_NAME > '" + seen + "'";
-        String[] run = {"run", "--name=jobs", "--permits=2", "--wait=0ms", URI, "--", "sh", "-c", script};
+        Program program = Program.writingVariables(seen, "HOLDFAST_PERMIT", "HOLDFAST_NAME");
+        String[] options = {"--name=jobs", "--permits=2", "--wait=0ms", URI};
         try (LockClient client = LockProviders.open(URI)) {
             Lease plain = client.acquire(LockRequest.of("jobs"));
-            assertThat(inThisJvm(run).exit()).isZero();
-            assertThat(seen).hasContent("1 jobs#permit-1");
+            assertThat(program.run(options).exit()).isZero();
+            assertThat(seen).hasContent("1\njobs#permit-1");
 
             client.acquire(LockRequest.of("jobs").permits(2));
-            ChildJvm.Result busy = inThisJvm(run);
+            ChildJvm.Result busy = program.run(options);
             assertThat(busy.exit()).isEqualTo(RunCommand.BUSY);
             assertThat(busy.err()).contains("all 2 permits of \"jobs\" were held by others");
 
             plain.close();
-            assertThat(inThisJvm(run).exit()).isZero();
-            assertThat(seen).hasContent("0 jobs");
+            assertThat(program.run(options).exit()).isZero();
+            assertThat(seen).hasContent("0\njobs");
         }
     }
 

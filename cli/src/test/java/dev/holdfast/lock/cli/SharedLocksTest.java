@@ -57,7 +57,7 @@ class SharedLocksTest {
     }
 
     private ChildJvm.Result run(String flag) {
-        return inThisJvm("run", "--name=x", "--wait=0ms", flag, uri, "--", "true");
+        return Program.succeeding().run("--name=x", "--wait=0ms", flag, uri);
     }
 
     private static JsonObject firstLock(String json) {

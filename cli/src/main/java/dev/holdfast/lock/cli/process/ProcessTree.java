@@ -1,6 +1,7 @@
 package dev.holdfast.lock.cli.process;
 
 import dev.holdfast.lock.cli.text.NativeText;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -75,6 +76,7 @@ final class ProcessTree {
         builder.environment().keySet().removeAll(unset);
         if (!Shell.exists()) {
             builder.environment().putAll(environment);
+            builder.command(File.separatorChar == '/' ? command : escapedForWindows(command));
             return new ProcessTree(builder.start(), false, null);
         }
         // If the shell failed to start the program, its exit code would look like the program's.
@@ -96,6 +98,22 @@ final class ProcessTree {
             watcher.trigger();
             throw e;
         }
+    }
+
+    /**
+     * Escapes double quotes by the rules of the Windows C runtime, because {@link ProcessBuilder} does not. The
+     * arguments of cmd and of batch files stay unchanged, because cmd has no such escape.
+     */
+    private static List<String> escapedForWindows(List<String> command) {
+        if (command.get(0).matches("(?i)(.*[/\\\\])?cmd(\\.exe)?|.*\\.(bat|cmd)")) {
+            return command;
+        }
+        // Backslashes are special only before a quote, including the closing one.
+        return command.stream()
+                .map(word -> word.contains("\"")
+                        ? '"' + word.replaceAll("\\\\+(?=\"|\\z)", "$0$0").replace("\"", "\\\"") + '"'
+                        : word)
+                .toList();
     }
 
     /** Returns the command of a shell that replaces itself by the program, which therefore is this JVM's child. */

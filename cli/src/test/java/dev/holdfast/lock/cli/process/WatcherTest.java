@@ -7,6 +7,7 @@ import dev.holdfast.lock.cli.Processes;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,6 +35,7 @@ class WatcherTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "needs Linux or macOS for /bin/sh")
     void killsTheTreeOnASystemWithoutProcAndSetsid() throws Exception {
         Process lookup = new ProcessBuilder("sh", "-c", "command -v ps && command -v pgrep").start();
         assumeTrue(lookup.waitFor() == 0, "needs Linux with procps, or macOS");
