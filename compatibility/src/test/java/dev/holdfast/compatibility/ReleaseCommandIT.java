@@ -183,6 +183,8 @@ class ReleaseCommandIT {
         assertRefused(valid + "--developer $'a\\nb'", "control character");
         assertRefused(valid + "--project-url example.invalid", "must start with https://");
         assertRefused(valid + "--scm-url https://me:hunter2@example.invalid/", "neither a login");
+        succeeds("mkdir bin && echo 'echo Apache Maven 4.0.0' >bin/mvn && chmod +x bin/mvn");
+        assertRefused("PATH=\"$PWD/bin:$PATH\"", valid, "needs Maven 3");
         succeeds("mkdir -p 'used up/dev/holdfast/holdfast/1.0'");
         assertRefused("1.0 \"file://$PWD/used%20up\" throwaway", "already has version 1.0");
         succeeds("touch clone/Forgotten.java");
