@@ -18,6 +18,7 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.cli.Holdfast;
 import dev.holdfast.lock.micrometer.LockMetrics;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
@@ -33,6 +34,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -377,21 +379,24 @@ class EntryPointsTest {
         Method factory = Holdfast.class.getDeclaredMethod("commandLine", PrintWriter.class, PrintWriter.class);
         factory.setAccessible(true);
         PrintWriter output = new PrintWriter(Writer.nullWriter());
-        String script = "echo $$ > '%1$s'; while [ -e '%1$s' ]; do sleep 0.05; done".formatted(pid);
-        int code = ((CommandLine) factory.invoke(null, output, output))
-                .execute(
-                        "run",
-                        "--stacktrace",
-                        "--name",
-                        name,
-                        "--lease=" + request.lease(),
-                        uri,
-                        "--",
-                        "sh",
-                        "-c",
-                        script);
+        List<String> command = new ArrayList<>(
+                List.of("run", "--stacktrace", "--name", name, "--lease=" + request.lease(), uri, "--"));
+        command.addAll(Jvm.java().main(Program.class, pid.toString()).builder().command());
+        int code = ((CommandLine) factory.invoke(null, output, output)).execute(command.toArray(String[]::new));
         if (code == 120) {
             throw new LeaseLostException("The command reported a lost lease");
+        }
+    }
+
+    static final class Program {
+        private Program() {}
+
+        public static void main(String[] args) throws Exception {
+            Path pid = Files.writeString(
+                    Path.of(args[0]), Long.toString(ProcessHandle.current().pid()));
+            while (Files.exists(pid)) {
+                Thread.sleep(50);
+            }
         }
     }
 

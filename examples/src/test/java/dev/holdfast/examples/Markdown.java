@@ -1,5 +1,6 @@
 package dev.holdfast.examples;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -75,6 +76,6 @@ final class Markdown {
     }
 
     static String name(Path page) {
-        return ROOT.relativize(page).toString();
+        return ROOT.relativize(page).toString().replace(File.separatorChar, '/');
     }
 }

@@ -50,7 +50,7 @@ class RecipesTest {
         String out = Jvm.java("-cp", folder + File.pathSeparator + CLASS_PATH, "example.FirstLock")
                 .with(List.of("memory:"))
                 .run();
-        assertThat(out).contains(sample("getting-started", "Holding nightly-report"));
+        assertThat(out.replace("\r", "")).contains(sample("getting-started", "Holding nightly-report"));
     }
 
     @ParameterizedTest

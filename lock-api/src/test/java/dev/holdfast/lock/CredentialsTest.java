@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -244,7 +245,7 @@ class CredentialsTest extends VirtualTimeTestBase {
         Path binary = Files.write(dir.resolve("binary"), new byte[] {-1, -2});
         Path huge = Files.write(dir.resolve("huge"), new byte[70_000]);
         assertRefused(fromFile(Path.of("misplaced-secret")), "does not exist");
-        assertRefused(fromFile(dir), "names a file");
+        assertRefused(fromFile(dir), OS.WINDOWS.isCurrentOs() ? "denies access" : "names a file");
         assertRefused(fromFile(binary), "not UTF-8");
         assertRefused(fromFile(huge), "larger than 65536 bytes");
         assertRefused(fromFile(huge).password("secret"), "only one of");

@@ -16,6 +16,7 @@ import org.apache.zookeeper.client.ZKClientConfig;
 import org.apache.zookeeper.common.ClientX509Util;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that key files do not outlive their client or process, and that a closed client leaks no memory. */
@@ -69,8 +70,10 @@ class KeyStoresTest {
         Files.writeString(next, "replaced");
         stores.configure(config);
         assertThat(trust(config)).isNotEqualTo(next).hasBinaryContent(content);
-        assertThat(Files.getPosixFilePermissions(trust(config)))
-                .containsExactlyInAnyOrder(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
+        if (!OS.WINDOWS.isCurrentOs()) {
+            assertThat(Files.getPosixFilePermissions(trust(config)))
+                    .containsExactlyInAnyOrder(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
+        }
         stores.close();
         stores.configure(config);
         Files.delete(next);

@@ -14,6 +14,7 @@ import java.time.Duration;
 import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.OS;
 
 /** Tests the socket against a server that sends one byte and disconnects without reading. */
 @Timeout(30)
@@ -49,7 +50,10 @@ class DeadlineSocketTest {
             client.enableKeepAlive();
             client.connect(server.getLocalSocketAddress());
             assertThat(client.getKeepAlive()).isTrue();
-            assertThat(client.getOption(ExtendedSocketOptions.TCP_KEEPIDLE)).isLessThanOrEqualTo(60);
+            // Older JDKs lack this option on Windows.
+            if (!OS.WINDOWS.isCurrentOs() || client.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
+                assertThat(client.getOption(ExtendedSocketOptions.TCP_KEEPIDLE)).isLessThanOrEqualTo(60);
+            }
         }
     }
 
