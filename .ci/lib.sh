@@ -101,6 +101,12 @@ require_build_tools() {
   maven_will_do || die 'There is still no Maven 3.8 or newer.'
 }
 
+# class_path ENTRY...: joins directories and jars. In Git Bash, Java needs Windows paths and semicolons.
+class_path() {
+  local IFS=:
+  if has cygpath; then cygpath --path --windows "$*"; else printf '%s\n' "$*"; fi
+}
+
 # Reads Maven's output, and prints one line when the build of a module starts.
 show_progress() {
   local line start='^\[INFO\] Building (.+) [^ ]+ +(\[[0-9]+/[0-9]+\])'

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Sourced by the scripts in this directory: prepares Testcontainers, and builds with the given Maven arguments.
+. .ci/lib.sh
 for tool in mvn java; do
     command -v "$tool" >/dev/null || { echo "$0 needs $tool on the path (Java 17 or later, Maven 3.8)" >&2; exit 2; }
 done
