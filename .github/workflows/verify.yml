@@ -109,3 +109,36 @@ jobs:
             verify-*.log
             **/target/*-reports
             **/target/holdfast-tck
+
+  # The demo and the tests that need no Docker, because these runners cannot start Linux containers.
+  desktop:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - os: windows-2025
+            tests: mvn -B --fail-at-end test
+          - os: macos-15
+            tests: ./verify
+    defaults:
+      run:
+        shell: bash # Git Bash on Windows
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+          cache: maven
+      - run: ./holdfast demo
+      - run: ${{ matrix.tests }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: reports-${{ matrix.os }}
+          path: |
+            verify-*.log
+            **/target/*-reports
