@@ -2,6 +2,7 @@ package dev.holdfast.lock.spi;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.spi.BackendException.Kind;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -114,6 +115,11 @@ final class Handshake {
             return secured.getInputStream().read() >= 0;
         } catch (SocketException e) {
             return false;
+        } catch (SSLException e) {
+            if (e.getCause() instanceof EOFException) {
+                return false;
+            }
+            throw e;
         }
     }
 
