@@ -70,14 +70,18 @@ class ZooKeeperSettingsTest {
 
     @Test
     void unreachableServersFailAfterTheConnectionTimeout() {
+        // The first client of a JVM can take seconds to load its classes.
+        LockOptions warmUp = LockOptions.parse("zookeeper://localhost:1?connection-timeout=100ms");
+        assertThatThrownBy(() -> new ZooKeeperLockProvider().open(warmUp, Wait.TIME))
+                .isInstanceOf(BackendException.class);
+
         long from = Wait.TIME.nanoTime();
         assertThatThrownBy(() -> new ZooKeeperLockProvider()
                         .open(LockOptions.parse("zookeeper://localhost:1?connection-timeout=700ms"), Wait.TIME))
                 .isInstanceOfSatisfying(
                         BackendException.class, e -> assertThat(e.kind()).isEqualTo(BackendException.Kind.UNAVAILABLE))
                 .hasMessageContaining("localhost:1");
-        // The limit is below the default of 5 s, and leaves time to load the classes of the client.
-        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(700), Wait.limit(from, Duration.ofMillis(4000)));
+        assertThat(Wait.since(from)).isBetween(Duration.ofMillis(700), Wait.limit(from, Duration.ofMillis(2000)));
     }
 
     @Test
