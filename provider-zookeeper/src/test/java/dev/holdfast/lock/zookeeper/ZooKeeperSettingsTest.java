@@ -70,6 +70,11 @@ class ZooKeeperSettingsTest {
 
     @Test
     void unreachableServersFailAfterTheConnectionTimeout() {
+        // The first client of a JVM can take seconds to load its classes.
+        LockOptions warmUp = LockOptions.parse("zookeeper://localhost:1?connection-timeout=100ms");
+        assertThatThrownBy(() -> new ZooKeeperLockProvider().open(warmUp, Wait.TIME))
+                .isInstanceOf(BackendException.class);
+
         long from = Wait.TIME.nanoTime();
         assertThatThrownBy(() -> new ZooKeeperLockProvider()
                         .open(LockOptions.parse("zookeeper://localhost:1?connection-timeout=700ms"), Wait.TIME))
