@@ -161,7 +161,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
                         long limit = Math.max(ms(10).toNanos(), Math.min(ms(100).toNanos(), waited / 4));
                         assertThat(takeTimes.get(i) - takeTimes.get(i - 1)).isBetween(limit / 2 - 1, limit);
                     }
-                    time.sleep(ms(600));
+                    time.sleep(ms(1200));
                 }
             }
         });
@@ -181,8 +181,8 @@ class PollingBackendTest extends VirtualTimeTestBase {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, 50, 100", "10, 50, 100", "45, 5, 10"})
-    void shortWaitsAddUpUnlessTheTimeBetweenThemIsLonger(int idleMillis, int shortest, int longest) throws Exception {
+    @CsvSource({"0, 50, 100", "10, 50, 100", "85, 5, 10"})
+    void shortWaitsAddUpIfTheyFillOverAThirdOfTheTime(int idleMillis, int shortest, int longest) throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
                 for (int i = 0; i < 100; i++) {

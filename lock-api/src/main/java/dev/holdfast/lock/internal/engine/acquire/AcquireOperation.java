@@ -405,7 +405,9 @@ public final class AcquireOperation extends Repairable implements Operation {
         attempt.recordRequest(grant.confirmedAt());
         long now = time.nanoTime();
         if (context.backend() instanceof PollingBackend polling) {
-            context.client().quickPolls().recordGrant(attempt.name(), polling.pollInterval(), now);
+            context.client()
+                    .quickPolls()
+                    .recordGrant(attempt.name(), table.hasWaiters(entry()), polling.pollInterval(), now);
         }
         LeaseValidity validity =
                 new LeaseValidity(context.backend(), caller.request(), attempt.lease(), grant.confirmedAt(), now);

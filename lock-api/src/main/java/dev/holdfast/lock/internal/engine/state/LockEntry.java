@@ -263,7 +263,7 @@ public final class LockEntry {
         return current != null && current.wasGranted();
     }
 
-    private boolean hasWaiters() {
+    boolean hasWaiters() {
         return queue != null && !queue.waiters.isEmpty();
     }
 

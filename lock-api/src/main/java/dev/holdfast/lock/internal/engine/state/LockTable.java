@@ -192,6 +192,11 @@ public final class LockTable {
         return next != null;
     }
 
+    /** Returns whether callers wait for their turn. */
+    public boolean hasWaiters(LockEntry entry) {
+        return mutex.get(entry::hasWaiters);
+    }
+
     /** Returns what is known about a lock, for a waiter that never had a turn. */
     public WaitQueue.Status status(LockEntry entry) {
         return mutex.get(entry::status);

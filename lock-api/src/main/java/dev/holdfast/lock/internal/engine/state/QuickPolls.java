@@ -14,10 +14,15 @@ import java.util.Map;
  *
  * <p>On a crowded lock, quick polls would add load and let new waiters overtake old ones. The pauses therefore keep their
  * full length after a long wait for that lock, and while the client waits for many locks. A client that keeps winning
- * never waits long, so its earlier waits count too, less the time between them. This class is thread-safe.
+ * never waits long, so a lock also counts as crowded if the client keeps waiting for over a third of the time. This
+ * class is thread-safe.
  */
 public final class QuickPolls {
     private static final int INTERVALS_OF_A_LONG_WAIT = 5;
+    /** With a smaller sum, an ordinary burst of calls would count as crowding. */
+    private static final int INTERVALS_OF_REPEATED_WAITS = 15;
+    /** A wait stops counting after this many times its length without waiting. */
+    private static final int DRAIN_FACTOR = 2;
     /** With a shorter time, the clients that have not waited long keep overtaking the one that has. */
     private static final int INTERVALS_OF_CROWDING = 100;
     /** A later refusal begins a new wait. The time allows for a slow response. */
@@ -40,7 +45,7 @@ public final class QuickPolls {
     private final Mutex mutex = new Mutex();
     private final Map<String, Wait> waits = new HashMap<>();
     private final Map<String, Long> crowdedUntil = new HashMap<>();
-    /** When a name's earlier waits stop counting. An entry lasts no longer than those waits did, so there are few. */
+    /** When a name's earlier waits stop counting. Short waits drain quickly, so there are few entries. */
     private final Map<String, Long> drainedAt = new HashMap<>();
 
     /** Records a refusal, and returns the part of the backend's delay that the waiter should pause, in nanoseconds. */
@@ -57,11 +62,11 @@ public final class QuickPolls {
             return 1;
         }
         Wait wait = earlier == null
-                ? new Wait(now, Math.max(0, drainedAt.getOrDefault(name, now) - now), now + interval)
+                ? new Wait(now, Math.max(0, drainedAt.getOrDefault(name, now) - now) / DRAIN_FACTOR, now + interval)
                 : new Wait(earlier.startedAt(), earlier.carried(), now + interval);
         waits.put(name, wait);
         double intervals = (double) (now - wait.startedAt()) / interval;
-        if (wait.totalAt(now) > INTERVALS_OF_A_LONG_WAIT * interval) {
+        if (intervals > INTERVALS_OF_A_LONG_WAIT || wait.totalAt(now) > INTERVALS_OF_REPEATED_WAITS * interval) {
             crowdedUntil.put(name, now + INTERVALS_OF_CROWDING * interval);
         }
         return crowdedUntil.containsKey(name) || isFull() ? 1 : Math.min(1, Math.max(0.1, intervals / 4));
@@ -71,16 +76,23 @@ public final class QuickPolls {
         return Math.max(waits.size(), crowdedUntil.size()) >= MAX_NAMES;
     }
 
-    /** Ends the wait for a name, and carries its time over to the next one. */
-    public void recordGrant(String name, Duration interval, long now) {
+    /**
+     * Ends the wait for a name, and carries its time over to the next one.
+     *
+     * @param backlog whether further callers of this client wait for the lock
+     */
+    public void recordGrant(String name, boolean backlog, Duration interval, long now) {
         mutex.run(() -> {
             Wait wait = waits.remove(name);
-            if (wait != null) {
+            if (wait != null && backlog && crowdedUntil.containsKey(name)) {
+                // Otherwise the full pauses would keep up the backlog, and the backlog the full pauses.
+                drainedAt.remove(name);
+            } else if (wait != null) {
                 // A caller that timed out has not waited until this grant.
                 long end = now - Math.max(0, now - wait.nextPollBy());
-                long limit = INTERVALS_OF_A_LONG_WAIT * Durations.nanos(interval);
+                long limit = INTERVALS_OF_REPEATED_WAITS * Durations.nanos(interval);
                 drainedAt.values().removeIf(at -> now - at >= 0);
-                drainedAt.put(name, end + Math.min(wait.totalAt(end), limit));
+                drainedAt.put(name, end + DRAIN_FACTOR * Math.min(wait.totalAt(end), limit));
             }
         });
     }
