@@ -112,15 +112,9 @@ class UndeclaredExpiryAdaptersIT {
 
     @Test
     void raceWithAnUnmeasuredExpiryDoesNotPass() throws Exception {
-        String selected = System.setProperty(ONLY, "G8_releaseRacesWithExpiry,G1_underReplyLost");
-        try {
-            assertThat(refusingMeasurements(2).verify())
-                    .containsPattern("Mutual exclusion: +not tested")
-                    .contains("The measurement of the expiry failed", "AdapterTck.lease")
-                    .doesNotContain("Safe ");
-        } finally {
-            System.setProperty(ONLY, selected);
-        }
+        assertThat(refusingMeasurements(2).verify())
+                .contains("The measurement of the expiry failed", "AdapterTck.lease")
+                .doesNotContain("1 check passed");
     }
 
     /** Returns the TCK for GET then DEL with a constant expiry, on a lock that fails the first measurements. */

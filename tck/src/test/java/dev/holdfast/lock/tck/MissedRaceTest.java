@@ -4,11 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
+import dev.holdfast.lock.tck.internal.report.ConditionResult;
 import dev.holdfast.lock.tck.internal.report.Headline;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,13 +26,17 @@ class MissedRaceTest {
             }
         };
 
-        Report report = DirectRun.of(
-                harness, Catalog.all(Profile.QUICK), "G8_releaseRacesWithExpiry|G1_underClientPartition", reports);
+        List<Check> checks = Catalog.all(Profile.QUICK).checks().stream()
+                .filter(check -> check.shortName().matches("G8_releaseRacesWithExpiry|G1_underClientPartition"))
+                .toList();
+
+        Report report = DirectRun.of(harness, new Suite("two checks", Profile.QUICK, checks), ".*", reports);
 
         assertThat(report.results().values())
                 .anyMatch(result -> result.outcome() == CheckResult.Outcome.PASSED)
                 .anyMatch(result -> result.detail().contains("held back no request"));
         assertThat(report.headlines().get(0).status()).isEqualTo(Headline.Status.NOT_TESTED);
+        assertThat(report.byCondition().results()).anyMatch(ConditionResult::incomplete);
     }
 
     /** Sees requests while the sweep counts them, and none once it should hold one back. */
