@@ -126,6 +126,9 @@ class RedisConnectionsIT {
         assertLocks(application, () -> new LettuceConnectionFactory(server), servers, () -> {});
         assertLocks(withoutJedis, () -> new LettuceConnectionFactory(server), servers, () -> {});
         assertLocks(application, () -> stopped(new JedisConnectionFactory(server)), servers, () -> {});
+        RedisSentinelConfiguration sentinels = new RedisSentinelConfiguration(RedisSentinels.MASTER, seeds(servers));
+        sentinels.setSentinelUsername("default");
+        assertLocks(application, () -> stopped(new JedisConnectionFactory(sentinels)), servers, () -> {});
 
         primary.call("ACL", "SETUSER", "locks", "on", ">a/b@c&d", "~*", "&*", "+@all");
         server.setUsername("locks");

@@ -55,7 +55,7 @@ public record RedisEndpoint(
                         && hosts.stream()
                                 .allMatch(host -> options.user(host).isEmpty()
                                         || options.password(host).isPresent()),
-                "the URI has a user without a password; write both, as in user:password@host");
+                "there is a user without a password; write user:password@host, or set the option password, which may be empty");
         String path = options.path();
         boolean number = path.matches("[0-9]{1,6}");
         in.require(

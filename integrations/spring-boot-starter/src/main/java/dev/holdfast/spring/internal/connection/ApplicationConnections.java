@@ -70,7 +70,8 @@ public final class ApplicationConnections implements AutoCloseable {
         try {
             return open(servers, "holdfast.uri");
         } catch (LockConfigurationException e) {
-            throw e.problems().stream().anyMatch(problem -> problem.startsWith("unknown option"))
+            throw servers.scheme().equals("memory")
+                            && e.problems().stream().anyMatch(problem -> problem.startsWith("unknown option"))
                     ? withRemedy(e, "a blank value unsets an option of another profile, as in holdfast.options.NAME=")
                     : e;
         }
@@ -226,15 +227,7 @@ public final class ApplicationConnections implements AutoCloseable {
                         + " tls-key");
             }
             JedisSettings settings = new JedisSettings(jedis);
-            return open(settings.options(), settings::login);
-        }
-
-        private LockClient open(LockOptions servers, Supplier<Credentials> login) {
-            LockOptions own = properties.options("redis");
-            boolean ownPassword =
-                    own.option("password").or(() -> own.option("password-file")).isPresent();
-            return ApplicationConnections.this.open(
-                    servers, ownPassword ? login : () -> RedisConnectionSettings.asSent(login.get()), ORIGIN);
+            return ApplicationConnections.this.open(settings.options(), settings::login, ORIGIN);
         }
 
         private LockClient open(LettuceSettings settings) {
@@ -246,7 +239,7 @@ public final class ApplicationConnections implements AutoCloseable {
                     && !sslBundle
                     && (ownTls || !settings.hasCustomTls())
                     && isPresent("redis.clients.jedis.Connection")) {
-                return open(settings.options(), settings::login);
+                return ApplicationConnections.this.open(settings.options(), settings::login, ORIGIN);
             }
             LettuceConnections lettuce = new LettuceConnections(settings);
             shutdown = lettuce::close;

@@ -45,7 +45,10 @@ final class RedisConnectionSettings {
         LockOptions.Builder options = hosts("redis-sentinel", sentinels.getSentinels())
                 .path(Integer.toString(sentinels.getDatabase()))
                 .option("master", masterName(sentinels));
-        Optional.ofNullable(sentinels.getSentinelUsername()).ifPresent(user -> options.option("sentinel-user", user));
+        Optional.ofNullable(sentinels.getSentinelUsername())
+                .filter(user -> !user.equals("default")
+                        || sentinels.getSentinelPassword().isPresent())
+                .ifPresent(user -> options.option("sentinel-user", user));
         sentinels
                 .getSentinelPassword()
                 .map(String::new)
@@ -73,11 +76,8 @@ final class RedisConnectionSettings {
     }
 
     static Credentials login(@Nullable String user, char @Nullable [] password) {
-        return new Credentials(user == null ? "" : user, password == null ? "" : new String(password));
-    }
-
-    /** Drops a user without a password, because Spring Data Redis then connects without a login. */
-    static Credentials asSent(Credentials login) {
-        return login.password().isEmpty() ? login(null, null) : login;
+        String secret = password == null ? "" : new String(password);
+        // A connection without a login has the user "default".
+        return new Credentials(user == null || (user.equals("default") && secret.isEmpty()) ? "" : user, secret);
     }
 }
