@@ -23,7 +23,7 @@ import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests servers that close the connection during or after the TLS handshake before their alert arrives, as happens
@@ -31,6 +31,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Timeout(30)
 class HandshakeTest {
+    enum Closing {
+        RESET_DURING_HANDSHAKE,
+        END_OF_STREAM_DURING_HANDSHAKE,
+        RESET_AFTER_HANDSHAKE
+    }
+
     private final TimeSource time = new SystemTime();
     private final AtomicInteger connections = new AtomicInteger();
 
@@ -44,7 +50,7 @@ class HandshakeTest {
     }
 
     /** Closes the given number of connections, during or after the handshake, and then responds. */
-    private void serve(ServerSocket server, SSLContext context, int times, boolean afterHandshake) {
+    private void serve(ServerSocket server, SSLContext context, int times, Closing closing) {
         time.execute(() -> {
             while (!server.isClosed()) {
                 try (Socket plain = server.accept()) {
@@ -52,7 +58,7 @@ class HandshakeTest {
                     if (!responds) {
                         plain.setSoLinger(true, 0);
                     }
-                    if (responds || afterHandshake) {
+                    if (responds || closing == Closing.RESET_AFTER_HANDSHAKE) {
                         SSLSocket secured =
                                 (SSLSocket) context.getSocketFactory().createSocket(plain, null, false);
                         secured.startHandshake();
@@ -60,6 +66,9 @@ class HandshakeTest {
                             secured.getOutputStream()
                                     .write(secured.getInputStream().read());
                         }
+                    } else if (closing == Closing.END_OF_STREAM_DURING_HANDSHAKE) {
+                        plain.shutdownOutput();
+                        plain.getInputStream().readAllBytes();
                     } else {
                         int unused = plain.getInputStream().read();
                     }
@@ -70,7 +79,7 @@ class HandshakeTest {
         });
     }
 
-    private void connectWithTls(int times, boolean afterHandshake) throws Exception {
+    private void connectWithTls(int times, Closing closing) throws Exception {
         CertificateAuthority authority = CertificateAuthority.create(dir, "authority");
         Identity identity = authority.issue("server", "localhost");
         try (ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
@@ -79,7 +88,7 @@ class HandshakeTest {
                     tls("&tls-cert=" + identity.certificate() + "&tls-key=" + identity.key())
                             .context(),
                     times,
-                    afterHandshake);
+                    closing);
             tls("&tls-ca=" + authority.certificate())
                     .greet(
                             List.of(new InetSocketAddress("localhost", server.getLocalPort())),
@@ -91,16 +100,16 @@ class HandshakeTest {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void oneClosedConnectionIsNotARefusal(boolean afterHandshake) throws Exception {
-        connectWithTls(1, afterHandshake);
+    @EnumSource
+    void oneClosedConnectionIsNotARefusal(Closing closing) throws Exception {
+        connectWithTls(1, closing);
         assertThat(connections).hasValue(2);
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void repeatedlyClosedConnectionsAreARefusal(boolean afterHandshake) {
-        assertThatThrownBy(() -> connectWithTls(Integer.MAX_VALUE, afterHandshake))
+    @EnumSource
+    void repeatedlyClosedConnectionsAreARefusal(Closing closing) {
+        assertThatThrownBy(() -> connectWithTls(Integer.MAX_VALUE, closing))
                 .isInstanceOfSatisfying(
                         BackendException.class, e -> assertThat(e.kind()).isEqualTo(BackendException.Kind.REFUSED))
                 .hasMessageContaining("the server closes every connection before responding")
