@@ -27,7 +27,8 @@ class QuickPollsTest {
     @ValueSource(booleans = {false, true})
     void onlyAClientWithABacklogRegainsItsQuickPollsWhileItKeepsWaiting(boolean backlog) {
         for (long at = 0; at < 13_000; at += 100) {
-            assertThat(refuse(at)).as("at %d ms", at).isEqualTo(at < 1600 || (backlog && at >= 11_600));
+            refuse(at);
+            assertThat(refuse(at + 10)).as("at %d ms", at).isEqualTo(at < 1600 || (backlog && at >= 11_600));
             grant(at + 99, backlog);
         }
     }

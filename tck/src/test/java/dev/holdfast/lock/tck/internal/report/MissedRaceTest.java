@@ -1,15 +1,16 @@
-package dev.holdfast.lock.tck;
+package dev.holdfast.lock.tck.internal.report;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.lock.tck.DirectRun;
+import dev.holdfast.lock.tck.Harness;
+import dev.holdfast.lock.tck.MemoryHarness;
+import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
-import dev.holdfast.lock.tck.internal.report.CheckResult;
-import dev.holdfast.lock.tck.internal.report.ConditionResult;
-import dev.holdfast.lock.tck.internal.report.Headline;
-import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
 import java.util.List;
@@ -26,12 +27,18 @@ class MissedRaceTest {
             }
         };
 
-        List<Check> checks = Catalog.all(Profile.QUICK).checks().stream()
-                .filter(check -> check.shortName().matches("G8_releaseRacesWithExpiry|G1_underClientPartition"))
+        String names = "G8_releaseRacesWithExpiry|G1_underClientPartition";
+        Report filtered = DirectRun.of(harness, Catalog.all(Profile.QUICK), names, reports);
+
+        // The checks that did not run would prevent a pass anyway.
+        List<Check> checks = filtered.checks().stream()
+                .filter(check -> check.shortName().matches(names))
                 .toList();
-
-        Report report = DirectRun.of(harness, new Suite("two checks", Profile.QUICK, checks), ".*", reports);
-
+        Report report = new Report("two checks", new Suite("quick", Profile.QUICK, checks));
+        for (Check check : checks) {
+            report.add(check, filtered.conditions(check));
+            report.add(check, filtered.result(check));
+        }
         assertThat(report.results().values())
                 .anyMatch(result -> result.outcome() == CheckResult.Outcome.PASSED)
                 .anyMatch(result -> result.detail().contains("held back no request"));
