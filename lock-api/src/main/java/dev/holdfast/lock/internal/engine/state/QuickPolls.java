@@ -21,7 +21,7 @@ public final class QuickPolls {
     private static final int INTERVALS_OF_A_LONG_WAIT = 5;
     /** With a smaller sum, an ordinary burst of calls would count as crowding. */
     private static final int INTERVALS_OF_REPEATED_WAITS = 15;
-    /** A wait stops counting after this many times its length without waiting. */
+    /** This many seconds without waiting cancel one second of earlier waits. */
     private static final int DRAIN_FACTOR = 2;
     /** With a shorter time, the clients that have not waited long keep overtaking the one that has. */
     private static final int INTERVALS_OF_CROWDING = 100;
@@ -85,7 +85,7 @@ public final class QuickPolls {
         mutex.run(() -> {
             Wait wait = waits.remove(name);
             if (wait != null && backlog && crowdedUntil.containsKey(name)) {
-                // Otherwise the full pauses would keep up the backlog, and the backlog the full pauses.
+                // The client must regain its quick polls, or its queue of callers would never shrink.
                 drainedAt.remove(name);
             } else if (wait != null) {
                 // A caller that timed out has not waited until this grant.
