@@ -258,14 +258,16 @@ class PermitsTest extends VirtualTimeTestBase {
         });
     }
 
+    /** Each handoff is a chance for the next waiter's poll to race the first waiter's request, so there are many. */
     @Test
     void asynchronousWaitersAreServedInOrder() throws Exception {
+        int waiters = 500;
         List<Integer> served = new CopyOnWriteArrayList<>();
         timed(() -> {
             try (LockClient locks = open()) {
                 List<Lease> held = takeAll(locks, X, 2);
                 List<CompletableFuture<Boolean>> calls = new ArrayList<>();
-                for (int i = 0; i < 6; i++) {
+                for (int i = 0; i < waiters; i++) {
                     int number = i;
                     calls.add(locks.callAsync(TWO, lease -> CompletableFuture.completedFuture(served.add(number))));
                 }
@@ -273,11 +275,11 @@ class PermitsTest extends VirtualTimeTestBase {
                 calls.get(0).cancel(false);
                 time.sleep(s(1));
                 held.get(0).close();
-                join(calls.get(5));
+                join(calls.get(waiters - 1));
                 held.get(1).close();
             }
         });
-        assertThat(served).containsExactly(1, 2, 3, 4, 5);
+        assertThat(served).hasSize(waiters - 1).doesNotContain(0).isSorted();
     }
 
     @Test

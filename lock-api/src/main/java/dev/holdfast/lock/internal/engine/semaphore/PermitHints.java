@@ -108,13 +108,16 @@ final class PermitHints {
         return mutex.get(() -> permits.stream().anyMatch(permit -> permit.triedTick == FREE));
     }
 
-    /** Picks a permit that this client has released within its time slice, or returns null. */
+    /** Picks a candidate that this client has released within its time slice, or returns null. */
     @Nullable
-    Slice pickReusable() {
+    Slice pickReusable(IntPredicate isCandidate) {
         return mutex.get(() -> {
             for (Permit permit : permits) {
                 Slice slice = permit.slice;
-                if (permit.triedTick == FREE && slice != null && !Deadlines.hasPassed(time, slice.endsAt())) {
+                if (permit.triedTick == FREE
+                        && slice != null
+                        && !Deadlines.hasPassed(time, slice.endsAt())
+                        && isCandidate.test(permit.number)) {
                     permit.triedTick = tick();
                     return slice;
                 }

@@ -102,7 +102,7 @@ public final class PermitOperation implements Operation {
     }
 
     private State firstScan() throws InterruptedException {
-        Slice slice = hints.pickReusable();
+        Slice slice = hints.pickReusable(permit -> true);
         if (slice != null) {
             lease = scan.tryPermit(slice.permit(), slice);
         } else if (limits.mayWait()
@@ -139,9 +139,9 @@ public final class PermitOperation implements Operation {
     private long chooseAsFirst() {
         long now = time.nanoTime();
         hasTurn = waiters.requestTurn(requests.queueLock());
-        reusable = hints.pickReusable();
+        reusable = hints.pickReusable(this::mayRequest);
         if (reusable != null) {
-            waiters.beginReuse(member);
+            waiters.beginReuse(member, reusable.permit());
             state = State.REUSE;
         } else if (!hasTurn && Deadlines.hasPassed(time, shared.watch().dueAt())) {
             state = State.WATCH;
@@ -159,6 +159,10 @@ public final class PermitOperation implements Operation {
         return nextPollAt;
     }
 
+    private boolean mayRequest(int permit) {
+        return waiters.mayRequest(member, permit);
+    }
+
     private State reuse(Slice slice) throws InterruptedException {
         lease = scan.tryPermit(slice.permit(), slice);
         return lease != null ? State.DONE : State.WAIT;
@@ -166,7 +170,7 @@ public final class PermitOperation implements Operation {
 
     /** Sends only one request, so that a permit which the client releases meanwhile is not left idle. */
     private State poll() throws InterruptedException {
-        lease = scan.tryNext(null);
+        lease = scan.tryNext(null, this::mayRequest);
         if (lease != null) {
             if (hasTurn) {
                 waiters.endTurn();

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,7 +122,7 @@ final class PermitScan {
                 return null;
             }
             inspectIfLate();
-            Lease lease = tryNext(slice);
+            Lease lease = tryNext(slice, permit -> true);
             if (lease != null) {
                 return lease;
             }
@@ -157,10 +158,19 @@ final class PermitScan {
         return !Deadlines.hasPassed(time, limits.waitDeadline() - TIME_TO_QUEUE);
     }
 
+    /** Tries the next permit of the pass, or skips it if the call may not request it. */
     @Nullable
-    Lease tryNext(@Nullable Slice slice) throws InterruptedException {
+    Lease tryNext(@Nullable Slice slice, IntPredicate mayRequest) throws InterruptedException {
         BitSet remaining = remaining();
-        return remaining.isEmpty() ? null : tryPermit(hints.pick(remaining::get), slice);
+        if (remaining.isEmpty()) {
+            return null;
+        }
+        int number = hints.pick(remaining::get);
+        if (!mayRequest.test(number)) {
+            tried.set(number);
+            return null;
+        }
+        return tryPermit(number, slice);
     }
 
     @Nullable

@@ -18,11 +18,13 @@ import org.jspecify.annotations.Nullable;
  * no future under its mutex.
  */
 final class PermitWaiters {
+    private static final int NONE = -1;
+
     /** One call. The mutex guards its fields. */
     static final class Member {
         private CompletableFuture<Void> signal = new CompletableFuture<>();
         private boolean waiting;
-        private boolean reusing;
+        private int reusedPermit = NONE;
     }
 
     private final Semaphores.Engine engine;
@@ -50,7 +52,7 @@ final class PermitWaiters {
         return mutex.get(() -> {
             waiting += member.waiting ? 0 : 1;
             member.waiting = true;
-            member.reusing = false;
+            member.reusedPermit = NONE;
             if (member.signal.isDone()) {
                 member.signal = new CompletableFuture<>();
             }
@@ -59,9 +61,16 @@ final class PermitWaiters {
     }
 
     /** Lets the next call go ahead while this one requests a permit that is almost certainly free. */
-    void beginReuse(Member member) {
-        mutex.run(() -> member.reusing = true);
+    void beginReuse(Member member, int permit) {
+        mutex.run(() -> member.reusedPermit = permit);
         wakeFirst();
+    }
+
+    /** Returns whether the call can request the permit without overtaking: all earlier calls are reusing other permits. */
+    boolean mayRequest(Member member, int permit) {
+        return mutex.get(() -> members.stream()
+                .takeWhile(earlier -> earlier != member)
+                .allMatch(earlier -> earlier.reusedPermit != NONE && earlier.reusedPermit != permit));
     }
 
     boolean isFirst(Member member) {
@@ -69,7 +78,7 @@ final class PermitWaiters {
     }
 
     private Optional<Member> first() {
-        return members.stream().filter(member -> !member.reusing).findFirst();
+        return members.stream().filter(member -> member.reusedPermit == NONE).findFirst();
     }
 
     void wakeFirst() {
