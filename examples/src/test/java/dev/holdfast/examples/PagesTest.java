@@ -23,12 +23,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks the headings of the backend pages, the option tables, and the links on all pages. */
+/** Checks the headings of the backend pages, the option tables, the MySQL samples' mode, and the links on all pages. */
 class PagesTest {
     private static final List<String> HEADINGS = List.of("Connecting", "Options", "Guarantees", "Failure modes");
     private static final Path CONFIGURATION = Markdown.ROOT.resolve("docs/configuration.md");
     private static final Pattern LINK = Pattern.compile("\\]\\((?!http)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
+    private static final Pattern MYSQL_CLIENT =
+            Pattern.compile("(?:mysql|mariadb)://[^\\s`\"']+|builder\\(\"mysql\"\\)[^;`]*");
 
     static Stream<LockProvider> providers() {
         return LockProviders.all().stream().filter(each -> !each.scheme().equals(MemoryLockProvider.SCHEME));
@@ -73,6 +75,18 @@ class PagesTest {
         List<String> accepted =
                 providers().flatMap(each -> names(each.options()).stream()).toList();
         assertThat(accepted).containsAll(connectionOptions().keySet());
+    }
+
+    /** MySQL's two modes do not exclude each other, so clients that are copied from different pages need the same one. */
+    @Test
+    void mySqlSamplesUseTheLeaseTable() {
+        Stream<String> clients = pages().flatMap(page -> MYSQL_CLIENT
+                .matcher(Markdown.text(page))
+                .results()
+                .map(client -> Markdown.name(page) + ": " + client.group()));
+        assertThat(clients)
+                .isNotEmpty()
+                .allSatisfy(client -> assertThat(client).containsPattern("lease-table\\W+true"));
     }
 
     private static void assertMatches(Map<String, String> documented, List<Option<?>> options) {
