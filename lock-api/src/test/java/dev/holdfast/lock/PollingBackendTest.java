@@ -196,6 +196,20 @@ class PollingBackendTest extends VirtualTimeTestBase {
     }
 
     @Test
+    void shortWaitsAddUpAcrossTheClientsOwnHolds() throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                for (int i = 0; i < 100; i++) {
+                    waitFor(client, ms(30));
+                    client.run(X, lease -> time.sleep(ms(85)));
+                }
+                time.sleep(ms(200));
+                assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
+            }
+        });
+    }
+
+    @Test
     void briefWaitsForManyNamesKeepTheQuickPolls() throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {

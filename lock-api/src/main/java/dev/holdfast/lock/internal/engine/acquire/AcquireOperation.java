@@ -407,7 +407,12 @@ public final class AcquireOperation extends Repairable implements Operation {
         if (context.backend() instanceof PollingBackend polling) {
             context.client()
                     .quickPolls()
-                    .recordGrant(attempt.name(), table.hasWaiters(entry()), polling.pollInterval(), now);
+                    .recordGrant(
+                            attempt.name(),
+                            table.waiterCount(entry()),
+                            polling.pollInterval(),
+                            grant.confirmedAt(),
+                            now);
         }
         LeaseValidity validity =
                 new LeaseValidity(context.backend(), caller.request(), attempt.lease(), grant.confirmedAt(), now);

@@ -263,8 +263,12 @@ public final class LockEntry {
         return current != null && current.wasGranted();
     }
 
-    boolean hasWaiters() {
-        return queue != null && !queue.waiters.isEmpty();
+    int waiterCount() {
+        return queue == null ? 0 : queue.waiters.size();
+    }
+
+    private boolean hasWaiters() {
+        return waiterCount() > 0;
     }
 
     private WaitQueue queue() {

@@ -192,9 +192,9 @@ public final class LockTable {
         return next != null;
     }
 
-    /** Returns whether callers wait for their turn. */
-    public boolean hasWaiters(LockEntry entry) {
-        return mutex.get(entry::hasWaiters);
+    /** Returns how many callers wait for their turn. */
+    public int waiterCount(LockEntry entry) {
+        return mutex.get(entry::waiterCount);
     }
 
     /** Returns what is known about a lock, for a waiter that never had a turn. */

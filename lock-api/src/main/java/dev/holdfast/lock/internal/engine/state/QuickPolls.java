@@ -2,6 +2,7 @@ package dev.holdfast.lock.internal.engine.state;
 
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.spi.support.Deadlines;
 import dev.holdfast.lock.spi.support.Mutex;
 import dev.holdfast.lock.spi.support.PollingBackend;
 import java.time.Duration;
@@ -14,14 +15,14 @@ import java.util.Map;
  *
  * <p>On a crowded lock, quick polls would add load and let new waiters overtake old ones. The pauses therefore keep their
  * full length after a long wait for that lock, and while the client waits for many locks. A client that keeps winning
- * never waits long, so a lock also counts as crowded if the client keeps waiting for over a third of the time. This
- * class is thread-safe.
+ * never waits long, so its short waits add up too. Their sum drains while the client is idle, which means that it neither
+ * waits for the lock nor holds it. This class is thread-safe.
  */
 public final class QuickPolls {
     private static final int INTERVALS_OF_A_LONG_WAIT = 5;
-    /** With a smaller sum, an ordinary burst of calls would count as crowding. */
+    /** With a smaller sum, a run of bad luck would count as crowding. */
     private static final int INTERVALS_OF_REPEATED_WAITS = 15;
-    /** This many seconds without waiting cancel one second of earlier waits. */
+    /** This many idle seconds cancel one second of earlier waits. */
     private static final int DRAIN_FACTOR = 2;
     /** With a shorter time, the clients that have not waited long keep overtaking the one that has. */
     private static final int INTERVALS_OF_CROWDING = 100;
@@ -42,11 +43,23 @@ public final class QuickPolls {
         }
     }
 
+    /**
+     * The client's earlier waits for one name.
+     *
+     * @param waited the nanoseconds that still counted at {@code idleSince}
+     * @param queued the length of the client's queue after the last wait
+     */
+    private record Carry(long waited, long idleSince, int queued) {
+        Carry drainedUntil(long now) {
+            return new Carry(Math.max(0, waited - (now - idleSince) / DRAIN_FACTOR), now, queued);
+        }
+    }
+
     private final Mutex mutex = new Mutex();
     private final Map<String, Wait> waits = new HashMap<>();
     private final Map<String, Long> crowdedUntil = new HashMap<>();
-    /** When a name's earlier waits stop counting. Short waits drain quickly, so there are few entries. */
-    private final Map<String, Long> drainedAt = new HashMap<>();
+    /** Short waits drain quickly, so there are few entries. */
+    private final Map<String, Carry> carries = new HashMap<>();
 
     /** Records a refusal, and returns the part of the backend's delay that the waiter should pause, in nanoseconds. */
     public long pause(String name, long delay, Duration interval, long now) {
@@ -61,8 +74,9 @@ public final class QuickPolls {
         if (earlier == null && isFull()) {
             return 1;
         }
+        Carry carry = carries.get(name);
         Wait wait = earlier == null
-                ? new Wait(now, Math.max(0, drainedAt.getOrDefault(name, now) - now) / DRAIN_FACTOR, now + interval)
+                ? new Wait(now, carry == null ? 0 : carry.drainedUntil(now).waited(), now + interval)
                 : new Wait(earlier.startedAt(), earlier.carried(), now + interval);
         waits.put(name, wait);
         double intervals = (double) (now - wait.startedAt()) / interval;
@@ -77,24 +91,32 @@ public final class QuickPolls {
     }
 
     /**
-     * Ends the wait for a name, and carries its time over to the next one.
+     * Ends the wait for a name, and carries its time over to the next one. Nothing is carried over if the client's queue
+     * has changed its length: those callers are a burst rather than a loop, and need the quick polls to catch up.
      *
-     * @param backlog whether further callers of this client wait for the lock
+     * @param queued how many further callers of this client wait for the lock
+     * @param sentAt when the granted request was sent
      */
-    public void recordGrant(String name, boolean backlog, Duration interval, long now) {
+    public void recordGrant(String name, int queued, Duration interval, long sentAt, long now) {
         mutex.run(() -> {
             Wait wait = waits.remove(name);
-            if (wait != null && backlog && crowdedUntil.containsKey(name)) {
-                // The client must regain its quick polls, or its queue of callers would never shrink.
-                drainedAt.remove(name);
-            } else if (wait != null) {
+            Carry earlier = carries.get(name);
+            if (wait != null) {
                 // A caller that timed out has not waited until this grant.
-                long end = now - Math.max(0, now - wait.nextPollBy());
-                long limit = INTERVALS_OF_REPEATED_WAITS * Durations.nanos(interval);
-                drainedAt.values().removeIf(at -> now - at >= 0);
-                drainedAt.put(name, end + DRAIN_FACTOR * Math.min(wait.totalAt(end), limit));
+                long end = Deadlines.earlier(now, wait.nextPollBy());
+                long sum = Math.min(wait.totalAt(end), INTERVALS_OF_REPEATED_WAITS * Durations.nanos(interval));
+                boolean burst = earlier != null && earlier.queued() != queued;
+                carries.values().removeIf(carry -> carry.drainedUntil(now).waited() == 0);
+                carries.put(name, new Carry(burst ? 0 : sum, end, queued).drainedUntil(now));
+            } else if (earlier != null) {
+                carries.put(name, earlier.drainedUntil(sentAt));
             }
         });
+    }
+
+    /** Keeps the time since the grant from counting as idle, or the winner among a few looping clients would stay quick. */
+    public void recordRelease(String name, long now) {
+        mutex.run(() -> carries.computeIfPresent(name, (key, carry) -> new Carry(carry.waited(), now, carry.queued())));
     }
 
     /** Treats the next wait as long from its start, because the holders keep this lock for long, as in an election. */

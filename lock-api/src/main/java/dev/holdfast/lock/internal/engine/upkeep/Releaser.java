@@ -11,6 +11,7 @@ import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.state.HoldFinisher;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.LockTable;
+import dev.holdfast.lock.internal.engine.state.QuickPolls;
 import dev.holdfast.lock.internal.engine.task.AsyncPools;
 import dev.holdfast.lock.internal.engine.task.BackgroundLog;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
@@ -19,6 +20,7 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
+import dev.holdfast.lock.spi.support.PollingBackend;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,6 +40,7 @@ public final class Releaser implements HoldFinisher {
     private final CleanupRetrier cleanup;
     private final DeferredReleases deferred;
     private final PollingGaps gaps;
+    private final QuickPolls quickPolls;
     private final AsyncPools pools;
 
     private final AtomicBoolean loggedRefusal = new AtomicBoolean();
@@ -61,6 +64,7 @@ public final class Releaser implements HoldFinisher {
         this.loop = client.loop();
         this.log = client.log();
         this.pools = client.pools();
+        this.quickPolls = client.quickPolls();
         this.tokens = tokens;
         this.renewer = renewer;
         this.cleanup = cleanup;
@@ -239,6 +243,9 @@ public final class Releaser implements HoldFinisher {
             try {
                 afterRequest(lock, outcome);
                 gaps.recordRelease(lock, time.nanoTime());
+                if (backend instanceof PollingBackend) {
+                    quickPolls.recordRelease(lock.attempt().name(), time.nanoTime());
+                }
                 table.leave(lock);
             } catch (Throwable e) {
                 loop.repair(lock);

@@ -19,17 +19,26 @@ class QuickPollsTest {
                 < INTERVAL.toNanos();
     }
 
-    private void grant(long millis, boolean backlog) {
-        polls.recordGrant("x", backlog, INTERVAL, TimeUnit.MILLISECONDS.toNanos(millis));
+    private void grant(long millis, int queued) {
+        long now = TimeUnit.MILLISECONDS.toNanos(millis);
+        polls.recordGrant("x", queued, INTERVAL, now, now);
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void onlyAClientWithABacklogRegainsItsQuickPollsWhileItKeepsWaiting(boolean backlog) {
+    @ValueSource(ints = {0, 24})
+    void aLoopLosesItsQuickPollsWhileItLasts(int queued) {
         for (long at = 0; at < 13_000; at += 100) {
             refuse(at);
-            assertThat(refuse(at + 10)).as("at %d ms", at).isEqualTo(at < 1600 || (backlog && at >= 11_600));
-            grant(at + 99, backlog);
+            assertThat(refuse(at + 10)).as("at %d ms", at).isEqualTo(at < 1600);
+            grant(at + 99, queued);
+        }
+    }
+
+    @Test
+    void aBurstKeepsItsQuickPolls() {
+        for (int call = 0; call < 40; call++) {
+            assertThat(refuse(call * 100L)).as("call %d", call).isTrue();
+            grant(call * 100L + 99, Math.min(call, 40 - call));
         }
     }
 
@@ -38,7 +47,7 @@ class QuickPollsTest {
         for (long at = 0; at < 20_000; at += 2000) {
             assertThat(refuse(at)).isTrue();
             assertThat(refuse(at + 10)).isTrue();
-            grant(at + 2000, false);
+            grant(at + 2000, 0);
         }
     }
 }
