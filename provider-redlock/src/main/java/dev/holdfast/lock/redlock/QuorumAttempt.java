@@ -51,10 +51,6 @@ final class QuorumAttempt {
         this.voteRequests = new AtomicReferenceArray<>(nodes);
     }
 
-    String name() {
-        return name;
-    }
-
     Duration lease() {
         return lease;
     }
