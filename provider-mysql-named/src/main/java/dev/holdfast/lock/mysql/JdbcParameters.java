@@ -108,7 +108,7 @@ final class JdbcParameters {
         this.result = given.toBuilder();
     }
 
-    /** Implements {@link MySqlLockProvider#normalize} for a client that opens its own connections. */
+    /** Implements {@code MySqlLockProvider.normalize} for a client that opens its own connections. */
     static LockOptions normalize(LockOptions options) {
         return new JdbcParameters(options).translate();
     }

@@ -11,7 +11,7 @@ import java.sql.SQLException;
 
 /** Runs the lease table's requests in pooled sessions, and translates their failures. */
 final class LeaseServer implements Database {
-    private static final System.Logger LOG = System.getLogger(LeaseServer.class.getPackageName());
+    private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.mysql");
 
     private interface SessionRequest<T> {
         T run(LeaseSession session) throws SQLException;
@@ -58,7 +58,7 @@ final class LeaseServer implements Database {
                 monitor.admit(session);
                 return session;
             } catch (SQLException | InterruptedException | RuntimeException | Error e) {
-                MySqlSession.abort(connection);
+                SqlSession.abort(connection);
                 throw e;
             }
         } catch (SQLException e) {

@@ -146,6 +146,6 @@ final class LeaseSession implements SqlSession {
 
     @Override
     public void abort() {
-        MySqlSession.abort(connection);
+        SqlSession.abort(connection);
     }
 }

@@ -6,7 +6,6 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
-import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
@@ -161,20 +160,12 @@ final class MySqlSession implements SqlSession {
     /** Runs a query that returns one number, or NULL. */
     @Nullable
     Long queryLong(String query) throws SQLException {
-        return firstLong(statement().executeQuery(query));
+        return SqlSession.firstLong(statement().executeQuery(query));
     }
 
     /** Returns whether an SQL condition is true; NULL counts as false. */
     boolean test(String condition) throws SQLException {
         return Objects.equals(queryLong("SELECT " + condition), 1L);
-    }
-
-    static @Nullable Long firstLong(ResultSet result) throws SQLException {
-        try (ResultSet row = result) {
-            row.next();
-            long number = row.getLong(1);
-            return row.wasNull() ? null : number;
-        }
     }
 
     NamedLocks locks() {
@@ -324,27 +315,9 @@ final class MySqlSession implements SqlSession {
     @Override
     public void abort() {
         try {
-            abort(connection);
+            SqlSession.abort(connection);
         } finally {
             closed.complete(null);
-        }
-    }
-
-    static void abort(Connection connection) {
-        try {
-            connection.abort(Runnable::run);
-        } catch (SQLException | RuntimeException e) {
-            // The connection is already closed. Druid then throws a NullPointerException.
-        } finally {
-            closeAborted(connection);
-        }
-    }
-
-    private static void closeAborted(Connection connection) {
-        try {
-            connection.close();
-        } catch (SQLException e) {
-            // A pool may reject an aborted connection.
         }
     }
 }

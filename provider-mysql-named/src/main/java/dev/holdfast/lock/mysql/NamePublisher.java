@@ -28,7 +28,7 @@ final class NamePublisher {
     /** Bounds the size of the statement. Further locks of the session are visible only as hashes. */
     private static final int MAX_NAMES = 256;
 
-    private static final System.Logger LOG = System.getLogger(NamePublisher.class.getPackageName());
+    private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.mysql");
 
     private final MySqlContext context;
     private final TimeSource time;

@@ -50,7 +50,7 @@ final class NamedLocks {
     }
 
     static boolean wasGranted(ResultSet result) throws SQLException {
-        Long granted = MySqlSession.firstLong(result);
+        Long granted = SqlSession.firstLong(result);
         if (granted == null) {
             throw lockFailed();
         }
@@ -79,7 +79,7 @@ final class NamedLocks {
     boolean unlock(String namedLock) throws SQLException {
         PreparedStatement prepared = preparedUnlock;
         Long result = prepared != null
-                ? MySqlSession.firstLong(query(prepared, namedLock))
+                ? SqlSession.firstLong(query(prepared, namedLock))
                 : session.queryLong(session.dialect().releaseLock(session.key(), "'" + namedLock + "'"));
         if (result == null) {
             return false;

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens, configures and closes sessions. */
 final class SessionFactory {
-    private static final System.Logger LOG = System.getLogger(SessionFactory.class.getPackageName());
+    private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.mysql");
 
     /** Is below the interval between probes. */
     private static final long ADDRESS_CHECK_AGE = Duration.ofSeconds(5).toNanos();
@@ -53,7 +53,7 @@ final class SessionFactory {
             try {
                 return configure(connection, login, shared, lease, Math.min(timeoutNanos, settings.operationTimeout()));
             } catch (SQLException | RuntimeException | Error e) {
-                MySqlSession.abort(connection);
+                SqlSession.abort(connection);
                 throw e;
             }
         } catch (SQLException e) {

@@ -1,7 +1,10 @@
 package dev.holdfast.lock.mysql;
 
+import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import org.jspecify.annotations.Nullable;
 
 /** A server session that can be probed and closed, for named locks or for the lease table. */
 interface SqlSession {
@@ -21,4 +24,32 @@ interface SqlSession {
 
     /** Closes the session immediately, even during a request. */
     void abort();
+
+    /** Closes a connection immediately, even during a request. */
+    static void abort(Connection connection) {
+        try {
+            connection.abort(Runnable::run);
+        } catch (SQLException | RuntimeException e) {
+            // The connection is already closed. Druid then throws a NullPointerException.
+        } finally {
+            closeAborted(connection);
+        }
+    }
+
+    private static void closeAborted(Connection connection) {
+        try {
+            connection.close();
+        } catch (SQLException e) {
+            // A pool may reject an aborted connection.
+        }
+    }
+
+    /** Returns the first column of the first row, and closes the result. */
+    static @Nullable Long firstLong(ResultSet result) throws SQLException {
+        try (ResultSet row = result) {
+            row.next();
+            long number = row.getLong(1);
+            return row.wasNull() ? null : number;
+        }
+    }
 }

@@ -51,7 +51,7 @@ final class StalledStatements {
         long stalled = 0;
         try {
             stalled = Objects.requireNonNull(
-                    MySqlSession.firstLong(session.statement().executeQuery(query)));
+                    SqlSession.firstLong(session.statement().executeQuery(query)));
         } catch (SQLException e) {
             MySqlErrors.rethrowIfTemporary(e);
         }

@@ -36,6 +36,11 @@ final class Clients {
         return LockClient.open(MySqlLockProvider.on(source), builder.build());
     }
 
+    /** Returns the connection source of a client that has no data source. */
+    static ConnectionSource driverSource(MySqlSettings settings) {
+        return new DriverSource(settings);
+    }
+
     static LockRequest request(String name) {
         return LockRequest.of(name).lease(LEASE);
     }

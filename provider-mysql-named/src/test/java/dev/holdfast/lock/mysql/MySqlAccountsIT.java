@@ -118,7 +118,7 @@ class MySqlAccountsIT {
                 .path("")
                 .option("fencing", "none")
                 .build());
-        SessionPool sessions = MySqlContext.create(new DriverSource(settings), settings, Wait.TIME)
+        SessionPool sessions = MySqlContext.create(Clients.driverSource(settings), settings, Wait.TIME)
                 .pool();
         try {
             assertThat(sessions.checkOutDedicated(Clients.LEASE, Wait.in(Duration.ZERO)))

@@ -186,10 +186,10 @@ class MySqlServerIT {
             String connections = "SELECT TOTAL_CONNECTIONS FROM performance_schema.users WHERE USER='root'";
             try (Connection admin = SERVER.admin();
                     Statement statement = admin.createStatement()) {
-                long before = MySqlSession.firstLong(statement.executeQuery(connections));
+                long before = SqlSession.firstLong(statement.executeQuery(connections));
                 Wait.until(
                         "the client has retried on new connections",
-                        () -> MySqlSession.firstLong(statement.executeQuery(connections)) >= before + 4);
+                        () -> SqlSession.firstLong(statement.executeQuery(connections)) >= before + 4);
             }
             assertThat(List.of(first, second)).noneMatch(CompletableFuture::isDone);
             SERVER.run("SET GLOBAL read_only=OFF");

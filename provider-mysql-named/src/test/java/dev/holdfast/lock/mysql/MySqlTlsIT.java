@@ -92,8 +92,8 @@ class MySqlTlsIT {
             server.run(
                     "CREATE USER secured IDENTIFIED BY '" + TestServer.PASSWORD + "' REQUIRE SSL",
                     "CREATE USER known IDENTIFIED BY '" + TestServer.PASSWORD + "' REQUIRE X509",
-                    MySqlCounter.CREATE_TABLE,
-                    MySqlCounter.INSERT_ROWS,
+                    NamedLayout.CREATE_TABLE,
+                    NamedLayout.INSERT_ROWS,
                     "GRANT SELECT, UPDATE ON app.holdfast_token TO secured",
                     "GRANT ALL ON app.* TO known");
             try (LockClient locks = open(server, "localhost", "secured", trust);

@@ -130,7 +130,7 @@ final class TestServer implements AutoCloseable {
 
     /** Starts the counters again at this value, as if they had never followed the clock. */
     void resetCounters(long value) throws SQLException {
-        run(MySqlCounter.CREATE_TABLE, MySqlCounter.INSERT_ROWS, "UPDATE holdfast_token SET token=" + value);
+        run(NamedLayout.CREATE_TABLE, NamedLayout.INSERT_ROWS, "UPDATE holdfast_token SET token=" + value);
     }
 
     Node node() {
@@ -241,7 +241,7 @@ final class TestServer implements AutoCloseable {
 
     /** Returns the named lock of a lock in the default namespace. */
     static String lock(String name) {
-        return new MySqlNames(SCHEMA, "holdfast").namedLock(name);
+        return NamedLayout.namedLock(SCHEMA, name);
     }
 
     /** Returns the ID of the connection that holds a lock, or "null". */
@@ -276,13 +276,13 @@ final class TestServer implements AutoCloseable {
     /** Counts the locks that are held or waited for, without session markers. */
     long locks() throws SQLException {
         return queryNumber("SELECT COUNT(*) FROM performance_schema.metadata_locks WHERE OBJECT_TYPE='USER LEVEL LOCK'"
-                + " AND OBJECT_NAME LIKE '" + MySqlNames.LOCK_PREFIX + "%'");
+                + " AND OBJECT_NAME LIKE '" + NamedLayout.LOCK_PREFIX + "%'");
     }
 
     /** Counts the sessions of lock clients. */
     long sessions() throws SQLException {
         return queryNumber("SELECT COUNT(*) FROM performance_schema.metadata_locks WHERE OBJECT_TYPE='USER LEVEL LOCK'"
-                + " AND OBJECT_NAME LIKE '" + MySqlNames.MARKER_PREFIX + "%'");
+                + " AND OBJECT_NAME LIKE '" + NamedLayout.MARKER_PREFIX + "%'");
     }
 
     /** Counts the sessions that wait for a named lock. */
