@@ -4,7 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 
 /** Supplies JDBC connections. It is called on background threads, which may block and have no transaction. */
-interface ConnectionSource {
+public interface ConnectionSource {
     /**
      * Returns a connection for one session.
      *

@@ -9,7 +9,7 @@ import java.util.stream.Stream;
  * Finds the driver's own statement, whose errors a pool does not see. Druid closes a connection, and so frees its locks,
  * after errors that leave the session intact, such as a missing optional privilege.
  */
-final class DriverStatements {
+public final class DriverStatements {
     /** The base classes of the statements of Connector/J and of MariaDB's driver, if they are installed. */
     private static final List<Class<?>> DRIVER_TYPES = Stream.of(
                     "com.mysql.cj.jdbc.StatementImpl", "org.mariadb.jdbc.Statement")
@@ -19,7 +19,7 @@ final class DriverStatements {
     private DriverStatements() {}
 
     /** Asks for a driver's class first, because a wrapper such as P6Spy's returns itself for a JDBC interface. */
-    static <S extends Statement> S unwrap(S pooled, Class<S> type) throws SQLException {
+    public static <S extends Statement> S unwrap(S pooled, Class<S> type) throws SQLException {
         for (Class<?> driverType : DRIVER_TYPES) {
             if (pooled.isWrapperFor(driverType)) {
                 return type.cast(pooled.unwrap(driverType));

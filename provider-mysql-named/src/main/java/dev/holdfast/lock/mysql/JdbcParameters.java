@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Parameters are not passed to the driver, because some, such as {@code autoReconnect}, break named locks.
  */
-final class JdbcParameters {
+public final class JdbcParameters {
     /** Parameters that concern only the application's statements, or that the lock client must decide by itself. */
     private static final List<String> IGNORED = Stream.of(
                     // Time zones, character sets and type mapping.
@@ -109,7 +109,7 @@ final class JdbcParameters {
     }
 
     /** Implements {@code MySqlLockProvider.normalize} for a client that opens its own connections. */
-    static LockOptions normalize(LockOptions options) {
+    public static LockOptions normalize(LockOptions options) {
         return new JdbcParameters(options).translate();
     }
 

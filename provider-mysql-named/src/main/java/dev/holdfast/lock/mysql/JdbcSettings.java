@@ -4,9 +4,9 @@ import java.sql.Connection;
 import java.sql.SQLException;
 
 /** The JDBC settings that a session changes, and that a borrowed connection gets back. */
-record JdbcSettings(int networkTimeout, boolean autoCommit, boolean readOnly) {
+public record JdbcSettings(int networkTimeout, boolean autoCommit, boolean readOnly) {
     /** Makes a connection writable and auto-committing, and returns its earlier settings. */
-    static JdbcSettings replace(Connection connection, int timeoutMillis) throws SQLException {
+    public static JdbcSettings replace(Connection connection, int timeoutMillis) throws SQLException {
         int networkTimeout = connection.getNetworkTimeout();
         connection.setNetworkTimeout(Runnable::run, timeoutMillis);
         JdbcSettings earlier = new JdbcSettings(networkTimeout, connection.getAutoCommit(), connection.isReadOnly());
@@ -20,11 +20,11 @@ record JdbcSettings(int networkTimeout, boolean autoCommit, boolean readOnly) {
     }
 
     /** Converts a timeout to JDBC's unit. The result is never 0, which would mean no limit. */
-    static int millis(long nanos) {
+    public static int millis(long nanos) {
         return (int) Math.min(Integer.MAX_VALUE, nanos / 1_000_000 + 1);
     }
 
-    void restore(Connection connection) throws SQLException {
+    public void restore(Connection connection) throws SQLException {
         connection.setAutoCommit(autoCommit);
         connection.setReadOnly(readOnly);
         connection.setNetworkTimeout(Runnable::run, networkTimeout);

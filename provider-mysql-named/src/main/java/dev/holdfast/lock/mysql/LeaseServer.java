@@ -10,7 +10,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 
 /** Runs the lease table's requests in pooled sessions, and translates their failures. */
-final class LeaseServer implements Database {
+public final class LeaseServer implements Database {
     private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.mysql");
 
     private interface SessionRequest<T> {
@@ -24,7 +24,7 @@ final class LeaseServer implements Database {
     private final LeaseMonitor monitor;
     private final StalledStatements stalled;
 
-    LeaseServer(ConnectionSource source, MySqlSettings settings, int connections, TimeSource time) {
+    public LeaseServer(ConnectionSource source, MySqlSettings settings, int connections, TimeSource time) {
         this.source = source;
         this.settings = settings;
         this.time = time;

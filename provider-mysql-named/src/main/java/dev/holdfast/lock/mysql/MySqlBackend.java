@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The backend does not implement {@code HandOver}: a handoff would keep the server's lock and with it the owner ID,
  * so a stale ID would revoke the next holder.
  */
-final class MySqlBackend implements LockBackend, RenewTogether, Inspection, TokenCounter {
+public final class MySqlBackend implements LockBackend, RenewTogether, Inspection, TokenCounter {
     private static final long MIN_LEASE_MILLIS = 100;
     /** The server waits at least this long for a locked table, however short the operation timeout is. */
     private static final long MIN_TABLE_WAIT = Duration.ofSeconds(1).toNanos();
@@ -43,7 +43,8 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
     }
 
     /** Probes the server and prepares the counter table. Closes the source on failure. */
-    static MySqlBackend open(ConnectionSource source, MySqlSettings settings, TimeSource time) throws BackendException {
+    public static MySqlBackend open(ConnectionSource source, MySqlSettings settings, TimeSource time)
+            throws BackendException {
         MySqlContext context = MySqlContext.create(source, settings, time);
         return Backends.open(settings.server(), context::close, () -> {
             String schema = context.monitor().connect(time.nanoTime() + settings.connectTimeout());
@@ -61,7 +62,7 @@ final class MySqlBackend implements LockBackend, RenewTogether, Inspection, Toke
     }
 
     /** A class whose initializer first runs while the heap is full stays unusable for the life of the process. */
-    static void initializeLateClasses() {
+    public static void initializeLateClasses() {
         try {
             for (Class<?> type : List.of(MySqlErrors.class, MySqlQueueEntry.class, SessionCloser.class)) {
                 MethodHandles.lookup().ensureInitialized(type);

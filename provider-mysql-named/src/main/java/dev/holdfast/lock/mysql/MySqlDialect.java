@@ -16,15 +16,15 @@ import java.util.stream.Collectors;
  * <em>guarded</em> statement acts only in the expected session and on a writable server; {@link #checkGuard} interprets
  * its result.
  */
-enum MySqlDialect {
+public enum MySqlDialect {
     /** Aurora readers set only innodb_read_only. Setting super_read_only also sets read_only. */
     MYSQL("MySQL", 8, 0, "(@@global.read_only OR @@global.innodb_read_only)"),
     /** The variable read_only is compared as text, because it is an enumeration from MariaDB 12 on. */
     MARIADB("MariaDB", 10, 11, "(CAST(@@global.read_only AS CHAR) NOT IN ('0','OFF') OR @@global.innodb_read_only)");
 
-    static final String RELEASE_ALL = "DO RELEASE_ALL_LOCKS()";
+    public static final String RELEASE_ALL = "DO RELEASE_ALL_LOCKS()";
     /** Stands for NULL in the results of {@link #getLocks} and {@link #releaseLocks}. */
-    static final char NULL_RESULT = '2';
+    public static final char NULL_RESULT = '2';
 
     static final String NAMES_VARIABLE = "holdfast_locks";
     static final String SESSION_VARIABLE = "@holdfast_session";
@@ -54,7 +54,7 @@ enum MySqlDialect {
      * @param version the version in the server's handshake, or its variable {@code version}
      * @throws LockConfigurationException if the server speaks the protocol, but its named locks behave differently
      */
-    static MySqlDialect of(String version) {
+    public static MySqlDialect of(String version) {
         String lowerCase = version.toLowerCase(Locale.ROOT);
         if (lowerCase.contains("tidb")) {
             throw unsupported("TiDB (version " + version + "), whose named locks behave differently");
@@ -94,49 +94,49 @@ enum MySqlDialect {
     }
 
     /** Returns the name of the variable with the isolation level, which MariaDB changed in 11.1. */
-    String isolationVariable(String version) {
+    public String isolationVariable(String version) {
         return this == MARIADB && isBefore(version.replace(MARIADB_PREFIX, ""), 11, 1)
                 ? "tx_isolation"
                 : "transaction_isolation";
     }
 
     /** Takes a new session's marker lock, and reads its ID, the owner of another marker, and further columns. */
-    static String openSession(String marker, String otherMarker, String columns) {
+    public static String openSession(String marker, String otherMarker, String columns) {
         return "SELECT GET_LOCK('" + marker + "',0),CONNECTION_ID(),IS_USED_LOCK('" + otherMarker + "')," + columns;
     }
 
     /** Stores a list of Base64-encoded lock names in the session. */
-    static String setLockNames(String encoded) {
+    public static String setLockNames(String encoded) {
         return "SET @" + NAMES_VARIABLE + "='" + encoded + "'";
     }
 
-    static String selectLockNames(long connectionId) {
+    public static String selectLockNames(long connectionId) {
         return "SELECT VARIABLE_VALUE FROM performance_schema.user_variables_by_thread"
                 + " JOIN performance_schema.threads USING (THREAD_ID)"
                 + " WHERE PROCESSLIST_ID=" + connectionId + " AND VARIABLE_NAME='" + NAMES_VARIABLE + "'";
     }
 
-    static String setIdleTimeout(int seconds) {
+    public static String setIdleTimeout(int seconds) {
         return "SET SESSION wait_timeout=" + seconds;
     }
 
     /** Returns the condition that the session with this identity runs the statement. */
-    static String isSession(long identity) {
+    public static String isSession(long identity) {
         return SESSION_VARIABLE + "=" + identity;
     }
 
     /** Returns the condition that the current session holds the named lock. */
-    static String holds(String namedLock) {
+    public static String holds(String namedLock) {
         return "IS_USED_LOCK('" + namedLock + "')=CONNECTION_ID()";
     }
 
     /** Selects the ID of the connection that holds the named lock, or NULL. */
-    static String selectOwner(String namedLock) {
+    public static String selectOwner(String namedLock) {
         return "SELECT IS_USED_LOCK('" + namedLock + "')";
     }
 
     /** Selects one digit for each named lock, which is 1 if any session holds it. */
-    static String selectTaken(List<String> namedLocks) {
+    public static String selectTaken(List<String> namedLocks) {
         return namedLocks.stream()
                 .map(namedLock -> "IS_USED_LOCK('" + namedLock + "') IS NOT NULL")
                 .collect(Collectors.joining(",", "SELECT CONCAT(", ") AS results"));
@@ -148,7 +148,7 @@ enum MySqlDialect {
      *
      * @param operand a quoted named lock, or a parameter marker
      */
-    String getLock(long identity, String operand, long waitMillis) {
+    public String getLock(long identity, String operand, long waitMillis) {
         if (this == MARIADB && waitMillis > 0) {
             // A global max_statement_time would end the wait with NULL, as KILL QUERY does. The prefix is in an
             // executable comment because Connector/J refuses to run a query that starts with SET.
@@ -162,17 +162,17 @@ enum MySqlDialect {
     }
 
     /** Returns a guarded {@code RELEASE_LOCK} for a quoted named lock or a parameter marker. */
-    String releaseLock(long identity, String operand) {
+    public String releaseLock(long identity, String operand) {
         return "SELECT " + guarded(identity, "RELEASE_LOCK(" + operand + ")");
     }
 
     /** Returns a guarded query that tries each named lock without waiting, and selects one digit for each. */
-    String getLocks(long identity, List<String> namedLocks) {
+    public String getLocks(long identity, List<String> namedLocks) {
         return forEach(identity, namedLocks, "GET_LOCK('", "',0)");
     }
 
     /** Returns a guarded query that releases each named lock, and selects one digit for each. */
-    String releaseLocks(long identity, List<String> namedLocks) {
+    public String releaseLocks(long identity, List<String> namedLocks) {
         return forEach(identity, namedLocks, "RELEASE_LOCK('", "')");
     }
 
@@ -184,7 +184,7 @@ enum MySqlDialect {
     }
 
     /** Selects the result of the guard, followed by one column per named lock that is 1 if the session holds it. */
-    String checkOwnership(long identity, List<String> namedLocks) {
+    public String checkOwnership(long identity, List<String> namedLocks) {
         StringBuilder query = new StringBuilder("SELECT ").append(guarded(identity, "1"));
         namedLocks.forEach(namedLock -> query.append(',').append(holds(namedLock)));
         return query.toString();
@@ -196,7 +196,7 @@ enum MySqlDialect {
     }
 
     /** Throws if the result of a guarded statement says that its guard failed. */
-    static void checkGuard(long result) throws SQLException {
+    public static void checkGuard(long result) throws SQLException {
         if (result == WRONG_SESSION) {
             throw MySqlErrors.wrongSession();
         }
@@ -205,11 +205,11 @@ enum MySqlDialect {
         }
     }
 
-    static String killConnection(long connectionId) {
+    public static String killConnection(long connectionId) {
         return "KILL " + connectionId;
     }
 
-    static String killQuery(long connectionId) {
+    public static String killQuery(long connectionId) {
         return "KILL QUERY " + connectionId;
     }
 }

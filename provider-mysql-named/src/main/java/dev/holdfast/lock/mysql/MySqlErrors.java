@@ -18,18 +18,18 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** Classifies JDBC failures and turns them into {@link BackendException}s. The numbers are server error codes. */
-final class MySqlErrors {
-    static final int NO_SUCH_TABLE = 1146;
-    static final int NO_SUCH_THREAD = 1094;
-    static final int LOCK_WAIT_TIMEOUT = 1205;
+public final class MySqlErrors {
+    public static final int NO_SUCH_TABLE = 1146;
+    public static final int NO_SUCH_THREAD = 1094;
+    public static final int LOCK_WAIT_TIMEOUT = 1205;
     /** The statement was ended by KILL QUERY. */
-    static final int QUERY_KILLED = 1317;
+    public static final int QUERY_KILLED = 1317;
     /** The statement exceeded its MAX_EXECUTION_TIME. */
-    static final int EXECUTION_TIME_EXCEEDED = 3024;
+    public static final int EXECUTION_TIME_EXCEEDED = 3024;
 
     static final String IDENTITY_CHANGED = "server_uuid changed, or MariaDB's server_id, host name, port or datadir";
 
-    static final int KILL_DENIED = 1095;
+    public static final int KILL_DENIED = 1095;
 
     private static final int TOO_MANY_CONNECTIONS = 1040;
     private static final int RECORD_CHANGED = 1020;
@@ -130,22 +130,22 @@ final class MySqlErrors {
 
     private MySqlErrors() {}
 
-    static boolean isLoginRejected(SQLException e) {
+    public static boolean isLoginRejected(SQLException e) {
         return LOGIN_REJECTED.contains(e.getErrorCode());
     }
 
-    static boolean isAccessDenied(SQLException e) {
+    public static boolean isAccessDenied(SQLException e) {
         return ACCESS_DENIED.contains(e.getErrorCode());
     }
 
     /** Reports a rejected login or statement whose credentials have changed, or are being refreshed. */
-    static SQLException outdatedLogin(SQLException rejection) {
+    public static SQLException outdatedLogin(SQLException rejection) {
         return new TransientRefusalException(
                 String.valueOf(rejection.getMessage()), rejection.getErrorCode(), rejection);
     }
 
     /** Reports a committed token that a failover could lose. */
-    static SQLException unreplicated() {
+    public static SQLException unreplicated() {
         return new TransientRefusalException(
                 "a replica may not have acknowledged the token; check semisynchronous replication",
                 DURING_COMMIT,
@@ -153,12 +153,12 @@ final class MySqlErrors {
     }
 
     /** Reports a session that must not be used for locks, for a reason that a retry does not change. */
-    static UnusableSessionException unusable(String reason) {
+    public static UnusableSessionException unusable(String reason) {
         return new UnusableSessionException(reason, 0);
     }
 
     /** Reports that a statement ran in another server session than the expected one. */
-    static UnusableSessionException wrongSession() {
+    public static UnusableSessionException wrongSession() {
         return new UnusableSessionException(
                 "the statement ran in another server session than the one that holds the locks; named locks belong to"
                         + " a session, so use connections without multiplexing or automatic reconnect",
@@ -166,28 +166,28 @@ final class MySqlErrors {
     }
 
     /** Reports that the session's server is not the one on which other clients lock. */
-    static UnusableSessionException notPrimary(String reason) {
+    public static UnusableSessionException notPrimary(String reason) {
         return new UnusableSessionException(reason, OPTION_PREVENTS_STATEMENT);
     }
 
-    static UnusableSessionException readOnly() {
+    public static UnusableSessionException readOnly() {
         return notPrimary("the server is read-only; connect to the primary");
     }
 
     /** Reports that newer sessions of the client have reached another server. */
-    static UnusableSessionException serverReplaced() {
+    public static UnusableSessionException serverReplaced() {
         return new UnusableSessionException(
                 "the address now leads to another server (" + IDENTITY_CHANGED + "), which lacks this session's locks",
                 0);
     }
 
     /** Reports that a session may hold the locks of a failed acquire. The SQL state makes the client close it. */
-    static SQLException rollBackRejected(SQLException cause) {
+    public static SQLException rollBackRejected(SQLException cause) {
         return new SQLException("the locks of a failed acquire could not be released", "08S01", cause);
     }
 
     /** Translates the failure of a request in an open session. */
-    static BackendException requestFailed(String server, String operation, SQLException e) {
+    public static BackendException requestFailed(String server, String operation, SQLException e) {
         if (e instanceof UnusableSessionException || e instanceof TransientRefusalException) {
             return refusal(server + ", during " + operation + ": " + e.getMessage(), e);
         }
@@ -199,7 +199,7 @@ final class MySqlErrors {
     }
 
     /** Translates the failure of a statement that commits by itself. Some errors can follow its commit (rule P4). */
-    static BackendException writeFailed(String server, String operation, SQLException e) {
+    public static BackendException writeFailed(String server, String operation, SQLException e) {
         BackendException failure = requestFailed(server, operation, e);
         boolean mayHaveCommitted = e.getErrorCode() == QUERY_KILLED
                 || (failure.kind() == Kind.UNAVAILABLE && e.getErrorCode() != LOCK_WAIT_TIMEOUT);
@@ -209,7 +209,7 @@ final class MySqlErrors {
     }
 
     /** Translates a failure to open a session. */
-    static BackendException connectFailed(ConnectionSource source, MySqlSettings settings, SQLException e) {
+    public static BackendException connectFailed(ConnectionSource source, MySqlSettings settings, SQLException e) {
         // Pools report exhaustion with this exception type.
         return e instanceof SQLTransientConnectionException && source.isBorrowed()
                 ? unavailable(settings.server(), source.timeoutMessage() + " (" + e.getMessage() + ")", e)
@@ -254,12 +254,12 @@ final class MySqlErrors {
     }
 
     /** Reports a failure before anything was sent. */
-    static BackendException unavailable(String server, String reason, @Nullable Throwable cause) {
+    public static BackendException unavailable(String server, String reason, @Nullable Throwable cause) {
         return new BackendException(Kind.UNAVAILABLE, server + ": " + reason, cause);
     }
 
     /** Reports a request that was sent and has no response yet. */
-    static BackendException noResponse(String server, String operation) {
+    public static BackendException noResponse(String server, String operation) {
         return new BackendException(
                 Kind.UNCLEAR,
                 server + " did not respond in time during " + operation + "; the outcome is unknown",
@@ -267,7 +267,7 @@ final class MySqlErrors {
     }
 
     /** Returns the result of a completed background task, or rethrows its failure. */
-    static <T extends @Nullable Object> T join(CompletableFuture<T> task) throws BackendException {
+    public static <T extends @Nullable Object> T join(CompletableFuture<T> task) throws BackendException {
         try {
             return task.join();
         } catch (CompletionException e) {
@@ -285,7 +285,7 @@ final class MySqlErrors {
     }
 
     /** Returns a batcher's failure, unless it wraps an unchecked exception such as that for an unsupported server. */
-    static BackendException rethrowIfUnchecked(BackendException e) {
+    public static BackendException rethrowIfUnchecked(BackendException e) {
         if (e.getCause() instanceof RuntimeException unchecked) {
             throw unchecked;
         }
@@ -293,7 +293,7 @@ final class MySqlErrors {
     }
 
     /** Returns whether the session is unusable: it has ended, or a late response may still arrive. */
-    static boolean endsSession(SQLException e) {
+    public static boolean endsSession(SQLException e) {
         String state = e.getSQLState();
         return SESSION_ENDED.contains(e.getErrorCode())
                 || (e.getErrorCode() <= 0 && (state == null || !state.startsWith("42")))
@@ -301,23 +301,23 @@ final class MySqlErrors {
     }
 
     /** Lets an optional query ignore errors such as a missing privilege, but none that a retry may avoid. */
-    static void rethrowIfTemporary(SQLException e) throws SQLException {
+    public static void rethrowIfTemporary(SQLException e) throws SQLException {
         if (endsSession(e) || TRANSIENT.contains(e.getErrorCode()) || e.getErrorCode() == QUERY_KILLED) {
             throw e;
         }
     }
 
     /** Returns whether the server is read-only, or is not the one on which other clients lock. */
-    static boolean isNotPrimary(SQLException e) {
+    public static boolean isNotPrimary(SQLException e) {
         return READ_ONLY.contains(e.getErrorCode());
     }
 
     /** Returns whether a statement lost a deadlock or a write conflict. Galera reports its conflicts as deadlocks. */
-    static boolean isConflict(SQLException e) {
+    public static boolean isConflict(SQLException e) {
         return e.getErrorCode() == DEADLOCK || e.getErrorCode() == RECORD_CHANGED;
     }
 
-    static boolean isTimeout(SQLException e) {
+    public static boolean isTimeout(SQLException e) {
         return isCausedBy(e, SocketTimeoutException.class);
     }
 

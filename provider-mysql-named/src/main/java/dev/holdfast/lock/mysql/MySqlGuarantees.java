@@ -22,9 +22,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /** Derives from a {@link MySqlProbe} whether a server may be used for locks, and which guarantees hold on it. */
-final class MySqlGuarantees {
+public final class MySqlGuarantees {
     /** The guarantees of named locks on a fully suitable server. */
-    static final LockGuarantees DECLARED = LockGuarantees.builder()
+    public static final LockGuarantees DECLARED = LockGuarantees.builder()
             .scope(Scope.SERVER)
             .exclusion(
                     Fault.CLIENT_CRASH,
@@ -61,7 +61,7 @@ final class MySqlGuarantees {
             .build();
 
     /** The guarantees of the lease table. Its leases outlast connections, and expire by the server's wall clock. */
-    static final LockGuarantees LEASE_TABLE = DECLARED.toBuilder()
+    public static final LockGuarantees LEASE_TABLE = DECLARED.toBuilder()
             .exclusion(DECLARED.tokenOrder().toArray(Fault[]::new))
             .without(Property.EXCLUSION, Fault.CLOCK_JUMP)
             .hold(HoldModel.LEASE)
@@ -90,7 +90,7 @@ final class MySqlGuarantees {
      * @param serverChanged whether the address has led to more than one writable server
      * @param serverReturned whether the address has led back to an earlier server
      */
-    record History(boolean replicaSeen, boolean serverChanged, boolean serverReturned) {}
+    public record History(boolean replicaSeen, boolean serverChanged, boolean serverReturned) {}
 
     /**
      * The conclusions from a probe.
@@ -99,7 +99,7 @@ final class MySqlGuarantees {
      * @param mayLoseTokens whether tokens could be lost if every assumption were false, so that they follow the clock
      * @param lossless the state of replication on which a claim of token order under failover rests, if there is one
      */
-    record Assessment(Observed observed, boolean mayLoseTokens, Optional<SemiSync> lossless) {}
+    public record Assessment(Observed observed, boolean mayLoseTokens, Optional<SemiSync> lossless) {}
 
     static final String ONE_WRITER_REMEDY =
             "; if all clients always use the same server, set assume=" + Option.word(Assumption.ONE_WRITER);
@@ -126,7 +126,7 @@ final class MySqlGuarantees {
     }
 
     /** Returns the reasons to refuse the server, each with its remedy; empty if the server may grant locks. */
-    static List<String> problems(MySqlProbe probe, MySqlSettings settings) {
+    public static List<String> problems(MySqlProbe probe, MySqlSettings settings) {
         List<String> problems = new ArrayList<>();
         String lock = settings.usesLeaseTable() ? "a lease" : "a named lock";
         String local = ", and " + lock + " excludes only clients of the same server; ";
@@ -174,7 +174,7 @@ final class MySqlGuarantees {
         return probe.multiWriterCluster().map(cluster -> "the server is a member of " + cluster);
     }
 
-    static Assessment assess(MySqlProbe probe, History history, MySqlSettings settings) {
+    public static Assessment assess(MySqlProbe probe, History history, MySqlSettings settings) {
         return new MySqlGuarantees(probe, history, settings).assess();
     }
 

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param semiSync the state of semisynchronous replication, which is read only for {@code assume=lossless-failover}
  * @param routing how the JDBC URL chooses a server
  */
-record MySqlProbe(
+public record MySqlProbe(
         Map<String, String> variables,
         String schema,
         ReplicationProbe replication,
@@ -39,7 +39,7 @@ record MySqlProbe(
             + "'server_id','hostname','port','datadir')";
 
     /** Probes the session's server. Only the replication state needs privileges. */
-    static MySqlProbe read(SqlSession session, MySqlSettings settings) throws SQLException {
+    public static MySqlProbe read(SqlSession session, MySqlSettings settings) throws SQLException {
         Map<String, String> variables = readVariables(session.statement(), SHOW_VARIABLES);
         String version = variables.getOrDefault("version", "");
         if (MySqlDialect.of(version) != session.dialect()) {
@@ -58,7 +58,7 @@ record MySqlProbe(
     }
 
     /** Runs a {@code SHOW VARIABLES}, and returns a modifiable map with lower-case names. */
-    static Map<String, String> readVariables(Statement statement, String query) throws SQLException {
+    public static Map<String, String> readVariables(Statement statement, String query) throws SQLException {
         Map<String, String> variables = new TreeMap<>();
         try (ResultSet rows = statement.executeQuery(query)) {
             while (rows.next()) {
@@ -85,12 +85,12 @@ record MySqlProbe(
         return MySqlDialect.of(variable("version"));
     }
 
-    String serverUuid() {
+    public String serverUuid() {
         return serverUuid(variables);
     }
 
     /** Returns a value that differs between servers and survives a restart. MariaDB has no {@code server_uuid}. */
-    static String serverUuid(Map<String, String> variables) {
+    public static String serverUuid(Map<String, String> variables) {
         return MySqlDialect.of(variables.getOrDefault("version", "")) == MySqlDialect.MARIADB
                 ? Stream.of("server_id", "hostname", "port", "datadir")
                         .map(name -> variables.getOrDefault(name, ""))
@@ -99,12 +99,12 @@ record MySqlProbe(
     }
 
     /** Returns whether Galera certifies and replicates the server's commits. */
-    static boolean isGalera(Map<String, String> variables) {
+    public static boolean isGalera(Map<String, String> variables) {
         return !Set.of("", "none").contains(variables.getOrDefault("wsrep_provider", ""))
                 && isTrue(variables.getOrDefault("wsrep_on", "ON"));
     }
 
-    boolean isReadOnly() {
+    public boolean isReadOnly() {
         // MariaDB 12 has further read-only modes besides ON.
         return !Set.of("", "OFF", "0").contains(variable("read_only"))
                 || isOn("super_read_only")

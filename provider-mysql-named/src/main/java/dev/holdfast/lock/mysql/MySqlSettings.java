@@ -34,7 +34,7 @@ import java.util.stream.Stream;
  * @param sslMode how connections are secured
  * @param leaseTable the options of the lease table; empty for named locks
  */
-record MySqlSettings(
+public record MySqlSettings(
         String server,
         String host,
         int port,
@@ -71,7 +71,7 @@ record MySqlSettings(
     }
 
     /** How tokens are generated on a server that can lose commits. */
-    enum Tokens {
+    public enum Tokens {
         /** A token is at least the server's time in microseconds, so tokens keep rising after data loss. */
         CLOCK,
         /** A token is the previous one plus one, so tokens stay small. */
@@ -84,7 +84,7 @@ record MySqlSettings(
     }
 
     /** Whether a missing counter table is created. */
-    enum CreateTable {
+    public enum CreateTable {
         TRUE,
         FALSE,
         /** Only for the first token, so that a client that only inspects locks changes nothing. */
@@ -97,7 +97,7 @@ record MySqlSettings(
     }
 
     /** Connector/J's levels of transport security, from the weakest to the strongest. */
-    enum SslMode {
+    public enum SslMode {
         DISABLED,
         /** Encrypts if the server supports TLS. */
         PREFERRED,
@@ -134,7 +134,7 @@ record MySqlSettings(
 
     static final Option<SslMode> SSL_MODE = Option.of("ssl-mode", SslMode.DISABLED, SslMode::parse);
 
-    static final Option<Integer> SESSIONS = Option.number("sessions", 4, 1, 100);
+    public static final Option<Integer> SESSIONS = Option.number("sessions", 4, 1, 100);
 
     static final Option<Integer> WAITING_SESSIONS = Option.number("waiting-sessions", 8, 0, 10_000);
 
@@ -162,7 +162,7 @@ record MySqlSettings(
 
     static final Option<Set<Assumption>> ASSUME = Option.anyOf("assume", Assumption.class);
 
-    static final Option<Boolean> LEASE_TABLE = Option.flag("lease-table", false);
+    public static final Option<Boolean> LEASE_TABLE = Option.flag("lease-table", false);
 
     private static final Option<Duration> POLL_INTERVAL =
             Option.duration("poll-interval", Duration.ofMillis(100), Duration.ofMillis(1), Duration.ofSeconds(5));
@@ -172,7 +172,7 @@ record MySqlSettings(
     private static final Option<Integer> BORROWED_CONNECTIONS = Option.number(CONNECTIONS.name(), 6, 4, 256);
 
     /** The options that apply with an application's data source. */
-    static final List<Option<?>> DATA_SOURCE_OPTIONS = List.of(
+    public static final List<Option<?>> DATA_SOURCE_OPTIONS = List.of(
             SESSIONS,
             BORROWED_WAITING_SESSIONS,
             FENCING,
@@ -183,7 +183,7 @@ record MySqlSettings(
             POLL_INTERVAL,
             BORROWED_CONNECTIONS);
 
-    static final List<Option<?>> OPTIONS = Stream.concat(
+    public static final List<Option<?>> OPTIONS = Stream.concat(
                     Stream.of(
                             SESSIONS,
                             WAITING_SESSIONS,
@@ -207,7 +207,7 @@ record MySqlSettings(
      *
      * @throws LockConfigurationException listing all problems
      */
-    static MySqlSettings read(LockOptions options) {
+    public static MySqlSettings read(LockOptions options) {
         LockOptions.Reader in = options.reader(OPTIONS);
         List<InetSocketAddress> hosts = options.hosts(DEFAULT_PORT);
         in.require(!hosts.isEmpty(), "the host is missing; add one, as in mysql://user:password@localhost:3306/schema");
@@ -265,7 +265,7 @@ record MySqlSettings(
     }
 
     /** Reads the options of a client whose connections come from the application's data source. */
-    static MySqlSettings readForDataSource(LockOptions options) {
+    public static MySqlSettings readForDataSource(LockOptions options) {
         LockOptions.Reader in = options.reader(DATA_SOURCE_OPTIONS);
         in.requireNoServer();
         MySqlSettings settings = new MySqlSettings(
@@ -311,7 +311,7 @@ record MySqlSettings(
                 in.get(CREATE_TABLE) == CreateTable.LAZY));
     }
 
-    boolean usesLeaseTable() {
+    public boolean usesLeaseTable() {
         return leaseTable.isPresent();
     }
 
@@ -320,7 +320,7 @@ record MySqlSettings(
     }
 
     /** Returns the timeout in nanoseconds for a request that may have to open a session first. */
-    long connectTimeout() {
+    public long connectTimeout() {
         return 2 * operationTimeout;
     }
 

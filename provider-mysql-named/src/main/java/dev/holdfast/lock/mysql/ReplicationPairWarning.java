@@ -5,13 +5,13 @@ import dev.holdfast.lock.mysql.ReplicationProbe.Upstream;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Warns a client, once, that {@link MySqlGuarantees} accepts its server only while a replica is connected. */
-final class ReplicationPairWarning {
+public final class ReplicationPairWarning {
     /** The command-line tool prints the warnings of this logger. */
     private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.options");
 
     private final AtomicBoolean warned = new AtomicBoolean();
 
-    void check(MySqlProbe probe, MySqlSettings settings) {
+    public void check(MySqlProbe probe, MySqlSettings settings) {
         if (probe.replication().upstream() == Upstream.RUNNING
                 && probe.replication().replicas() > 0
                 && !probe.isReadOnly()

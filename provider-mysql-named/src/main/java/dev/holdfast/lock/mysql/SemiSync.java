@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param active whether commits wait for a replica
  * @param unacknowledged the number of commits that no replica acknowledged
  */
-record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
+public record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
     static final SemiSync UNKNOWN = new SemiSync(false, false, 0);
 
     /** A source with a shorter timeout is expected to fall back whenever its replica restarts. */
@@ -58,7 +58,7 @@ record SemiSync(boolean rowLogged, boolean active, long unacknowledged) {
     }
 
     /** Returns the state of the given server, or {@link #UNKNOWN} if a proxy sent the query to another one. */
-    static SemiSync read(SqlSession session, String serverUuid) throws SQLException {
+    public static SemiSync read(SqlSession session, String serverUuid) throws SQLException {
         try (ResultSet row = session.statement().executeQuery(QUERY)) {
             row.next();
             return serverUuid.equals(row.getString(4))

@@ -4,7 +4,7 @@ import java.util.HashSet;
 import java.util.Set;
 
 /** Remembers the servers and replicas that a client's probes have found. This class is not thread-safe. */
-final class ServerHistory {
+public final class ServerHistory {
     private final Set<String> servers = new HashSet<>();
     private boolean returned;
     private boolean replicaSeen;
@@ -14,7 +14,7 @@ final class ServerHistory {
      *
      * @param moved whether the previous probe found another server
      */
-    MySqlGuarantees.History add(String server, boolean moved, MySqlProbe probe) {
+    public MySqlGuarantees.History add(String server, boolean moved, MySqlProbe probe) {
         returned |= !servers.add(server) && moved;
         replicaSeen |= probe.replication().replicas() > 0;
         return new MySqlGuarantees.History(replicaSeen, servers.size() > 1, returned);

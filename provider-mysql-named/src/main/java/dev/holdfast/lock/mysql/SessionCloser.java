@@ -6,18 +6,18 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** Closes sessions within a time limit. */
-final class SessionCloser {
+public final class SessionCloser {
     private static final long TIMEOUT = Duration.ofMillis(300).toNanos();
 
     private SessionCloser() {}
 
     /** Closes an idle session on the calling thread. */
-    static void close(SqlSession session) {
+    public static void close(SqlSession session) {
         session.close(TIMEOUT);
     }
 
     /** Closes the sessions of a client. Waits briefly, so that borrowed connections return to their pool reset. */
-    static void closeAll(TimeSource time, List<? extends SqlSession> idle, List<? extends SqlSession> busy) {
+    public static void closeAll(TimeSource time, List<? extends SqlSession> idle, List<? extends SqlSession> busy) {
         long deadline = time.nanoTime() + TIMEOUT;
         List<CompletableFuture<Void>> closing = idle.stream()
                 .map(session -> CompletableFuture.runAsync(() -> close(session), SessionCloser::start))
@@ -36,7 +36,7 @@ final class SessionCloser {
     }
 
     /** Runs a task without the client's executor, which has stopped if the client was closed while it connected. */
-    static void start(Runnable task) {
+    public static void start(Runnable task) {
         try {
             Thread closer = new Thread(task, "holdfast-mysql-close");
             closer.setDaemon(true);

@@ -10,18 +10,18 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the schema of a client's sessions, which selects its locks and their tokens, and so must never change. */
-final class SessionSchema {
-    static final String COLUMNS = "DATABASE(),HEX(CONVERT(DATABASE() USING utf8mb4)),@@lower_case_table_names";
+public final class SessionSchema {
+    public static final String COLUMNS = "DATABASE(),HEX(CONVERT(DATABASE() USING utf8mb4)),@@lower_case_table_names";
 
     private final AtomicReference<@Nullable String> expected = new AtomicReference<>();
 
     /** Returns the schema of the first session. */
-    String name() {
+    public String name() {
         return Objects.requireNonNull(expected.get());
     }
 
     /** Throws if a new session has another schema than the first one. */
-    void requireSame(SqlSession session) throws SQLException {
+    public void requireSame(SqlSession session) throws SQLException {
         String first = expected.compareAndExchange(null, session.schema());
         if (first != null && !first.equals(session.schema())) {
             throw MySqlErrors.unusable("a connection has the schema \"" + session.schema()
@@ -32,7 +32,7 @@ final class SessionSchema {
     }
 
     /** Returns the schema from {@link #COLUMNS}, or an empty string if there is none. */
-    static String read(ResultSet row, int first) throws SQLException {
+    public static String read(ResultSet row, int first) throws SQLException {
         String schema = Objects.requireNonNullElse(row.getString(first), "");
         byte[] exact = HexFormat.of().parseHex(Objects.requireNonNullElse(row.getString(first + 1), ""));
         // Using the exact name instead would separate this client from released ones on the same data source.

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param autoCommit set explicitly, because a JDBC driver may assume the server's default without reading it
  * @param isolation the isolation level, as the server spells it
  */
-record SessionVariables(long idleTimeout, long rowWait, long tableWait, int autoCommit, String isolation) {
+public record SessionVariables(long idleTimeout, long rowWait, long tableWait, int autoCommit, String isolation) {
     /**
      * Returns the variables of a lock session.
      *
@@ -23,22 +23,22 @@ record SessionVariables(long idleTimeout, long rowWait, long tableWait, int auto
      * <p>With SERIALIZABLE, MariaDB's snapshot isolation fails an increment that waited for another one. With READ
      * COMMITTED, a server with {@code binlog_format=STATEMENT} rejects every increment.
      */
-    static SessionVariables forLocks(int idleTimeout, int operationTimeoutMillis) {
+    public static SessionVariables forLocks(int idleTimeout, int operationTimeoutMillis) {
         long wait = lockWaitSeconds(operationTimeoutMillis);
         return new SessionVariables(idleTimeout, wait, wait, 1, "REPEATABLE-READ");
     }
 
-    static long lockWaitSeconds(int operationTimeoutMillis) {
+    public static long lockWaitSeconds(int operationTimeoutMillis) {
         return Math.max(1, operationTimeoutMillis / 2000);
     }
 
     /** Returns the columns that {@link #read} expects. */
-    static String columns(String isolationVariable) {
+    public static String columns(String isolationVariable) {
         return "@@session.wait_timeout,@@session.innodb_lock_wait_timeout,@@session.lock_wait_timeout,"
                 + "@@session.autocommit,@@session." + isolationVariable;
     }
 
-    static SessionVariables read(ResultSet row, int first) throws SQLException {
+    public static SessionVariables read(ResultSet row, int first) throws SQLException {
         return new SessionVariables(
                 row.getLong(first),
                 row.getLong(first + 1),
@@ -48,7 +48,7 @@ record SessionVariables(long idleTimeout, long rowWait, long tableWait, int auto
     }
 
     /** Returns the statement that sets these variables and the session's identity, and clears its lock names. */
-    String setStatement(String isolationVariable, @Nullable Long identity) {
+    public String setStatement(String isolationVariable, @Nullable Long identity) {
         return "SET SESSION wait_timeout=" + idleTimeout + ",innodb_lock_wait_timeout=" + rowWait
                 + ",lock_wait_timeout=" + tableWait + ",autocommit=" + autoCommit + "," + isolationVariable + "='"
                 + isolation + "'," + MySqlDialect.SESSION_VARIABLE + "=" + identity + ",@"

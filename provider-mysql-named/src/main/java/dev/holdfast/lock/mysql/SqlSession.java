@@ -7,7 +7,7 @@ import java.sql.Statement;
 import org.jspecify.annotations.Nullable;
 
 /** A server session that can be probed and closed, for named locks or for the lease table. */
-interface SqlSession {
+public interface SqlSession {
     /** Returns the session's statement, limited by the request's timeout. Call it for each execution. */
     Statement statement() throws SQLException;
 

@@ -11,24 +11,24 @@ import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
 
 /** Creates the clients and lock requests that the tests use. */
-final class Clients {
-    static final Duration LEASE = Duration.ofSeconds(3);
+public final class Clients {
+    public static final Duration LEASE = Duration.ofSeconds(3);
 
     /** The message of the error that {@link #failureOf} returns for a body that succeeds. */
-    static final String SUCCEEDED = "the call did not fail";
+    public static final String SUCCEEDED = "the call did not fail";
 
     private Clients() {}
 
-    static LockClient open(LockOptions.Builder options) {
+    public static LockClient open(LockOptions.Builder options) {
         return LockClient.open(new MySqlLockProvider(), options.build());
     }
 
-    static LockClient open() {
+    public static LockClient open() {
         return open(TestServer.shared().options());
     }
 
     /** Opens a client on a data source, with options given as alternating names and values. */
-    static LockClient open(DataSource source, String... options) {
+    public static LockClient open(DataSource source, String... options) {
         LockOptions.Builder builder = LockOptions.builder("mysql");
         for (int i = 0; i < options.length; i += 2) {
             builder.option(options[i], options[i + 1]);
@@ -37,21 +37,21 @@ final class Clients {
     }
 
     /** Returns the connection source of a client that has no data source. */
-    static ConnectionSource driverSource(MySqlSettings settings) {
+    public static ConnectionSource driverSource(MySqlSettings settings) {
         return new DriverSource(settings);
     }
 
-    static LockRequest request(String name) {
+    public static LockRequest request(String name) {
         return LockRequest.of(name).lease(LEASE);
     }
 
     /** Returns a time limit for a call that started at {@code from}: this one in the full profile, else ten times it. */
-    static Duration limit(long from, Duration tight) {
+    public static Duration limit(long from, Duration tight) {
         return Wait.limit(from, tight.multipliedBy(Profile.current().rounds(10, 1)));
     }
 
     /** Runs the body on a new thread, and returns its exception, or an AssertionError if it succeeds. */
-    static CompletableFuture<Throwable> failureOf(Body body) {
+    public static CompletableFuture<Throwable> failureOf(Body body) {
         return Background.start(() -> {
                     body.run();
                     return new AssertionError(SUCCEEDED);
@@ -59,7 +59,7 @@ final class Clients {
                 .handle((success, failure) -> failure == null ? success : failure);
     }
 
-    interface Body {
+    public interface Body {
         void run() throws Exception;
     }
 }

@@ -14,7 +14,7 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /** Wraps a data source to imitate a server, a proxy or a pool. */
-final class Intercepted {
+public final class Intercepted {
     /** Handles a call of a data source, a connection or a statement. */
     private interface Interceptor {
         @Nullable
@@ -24,7 +24,7 @@ final class Intercepted {
     private Intercepted() {}
 
     /** Returns a data source on whose connections this statement fails with this error code. */
-    static DataSource failing(DataSource source, String sql, int error) {
+    public static DataSource failing(DataSource source, String sql, int error) {
         return wrap(DataSource.class, source, (target, method, arguments, original) -> {
             if (method.startsWith("execute") && arguments != null && sql.equals(arguments[0])) {
                 throw new SQLException("imitated", "HY000", error);
@@ -34,7 +34,7 @@ final class Intercepted {
     }
 
     /** Returns a proxy that sends each SELECT to the replica, unless the statement locks or uses a user variable. */
-    static DataSource readsFrom(Connection replica, DataSource primary) {
+    public static DataSource readsFrom(Connection replica, DataSource primary) {
         return wrap(DataSource.class, primary, (target, method, arguments, original) -> {
             String sql = method.equals("executeQuery") && arguments != null ? (String) arguments[0] : "";
             return sql.matches("SELECT(?!.*(FOR UPDATE|_LOCK|@holdfast)).*")
@@ -44,7 +44,7 @@ final class Intercepted {
     }
 
     /** Returns a data source whose generated keys are changed. The key 0 means none. */
-    static DataSource generatedKeys(DataSource source, LongUnaryOperator change) {
+    public static DataSource generatedKeys(DataSource source, LongUnaryOperator change) {
         return wrap(DataSource.class, source, (target, method, arguments, original) -> {
             if (!method.equals("getGeneratedKeys")) {
                 return original.call();
@@ -56,7 +56,7 @@ final class Intercepted {
     }
 
     /** Returns a pool of one connection that resets nothing. */
-    static DataSource oneBorrowerAtATime(DataSource single, AtomicInteger borrowed) {
+    public static DataSource oneBorrowerAtATime(DataSource single, AtomicInteger borrowed) {
         return wrap(DataSource.class, single, (target, method, arguments, original) -> {
             if (target instanceof DataSource && method.equals("getConnection")) {
                 Wait.until("the connection is free", () -> borrowed.compareAndSet(0, 1));

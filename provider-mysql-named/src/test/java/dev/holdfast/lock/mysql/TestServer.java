@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
 import org.testcontainers.images.builder.Transferable;
 
 /** A MySQL or MariaDB server in a container, with an administrator's queries and actions. */
-final class TestServer implements AutoCloseable {
+public final class TestServer implements AutoCloseable {
     static final String IMAGE = "mysql:8.4";
-    static final String SCHEMA = "app";
-    static final String PASSWORD = "s3cret-of-root";
+    public static final String SCHEMA = "app";
+    public static final String PASSWORD = "s3cret-of-root";
 
     private static @Nullable TestServer shared;
     private static @Nullable TestServer second;
@@ -42,18 +42,18 @@ final class TestServer implements AutoCloseable {
         adminOptions = "";
     }
 
-    TestServer(Node node) {
+    public TestServer(Node node) {
         this(node, "");
     }
 
     /** Wraps a running node, with further JDBC parameters for the administrator's connections. */
-    TestServer(Node node, String adminOptions) {
+    public TestServer(Node node, String adminOptions) {
         this.node = node;
         this.adminOptions = adminOptions;
     }
 
     /** Starts a MySQL server whose wall clock can jump. */
-    static TestServer withClock(String... settings) {
+    public static TestServer withClock(String... settings) {
         Node node = Node.of(
                 "mysql",
                 IMAGE,
@@ -84,21 +84,21 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Starts a server with these command-line options. The binary log is off by default. */
-    static TestServer with(String... settings) {
+    public static TestServer with(String... settings) {
         return of(IMAGE, settings);
     }
 
-    static TestServer of(String image, String... settings) {
+    public static TestServer of(String image, String... settings) {
         return new TestServer(image, Map.of(), command(settings));
     }
 
-    static TestServer mariaDb(String... settings) {
+    public static TestServer mariaDb(String... settings) {
         List<String> command = new ArrayList<>(List.of("--skip-log-bin", "--innodb-log-file-size=8M"));
         command.addAll(List.of(settings));
         return new TestServer("mariadb:10.11", Map.of(), command);
     }
 
-    static TestServer withFiles(Map<String, String> files, String... settings) {
+    public static TestServer withFiles(Map<String, String> files, String... settings) {
         return new TestServer(IMAGE, files, command(settings));
     }
 
@@ -109,7 +109,7 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Returns a server for all tests that clean up after themselves. */
-    static TestServer shared() {
+    public static TestServer shared() {
         TestServer server = shared;
         if (server == null) {
             server = with();
@@ -119,7 +119,7 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Returns another shared server, for tests in which an address moves. */
-    static TestServer second() {
+    public static TestServer second() {
         TestServer server = second;
         if (server == null) {
             server = with();
@@ -129,23 +129,23 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Starts the counters again at this value, as if they had never followed the clock. */
-    void resetCounters(long value) throws SQLException {
+    public void resetCounters(long value) throws SQLException {
         run(NamedLayout.CREATE_TABLE, NamedLayout.INSERT_ROWS, "UPDATE holdfast_token SET token=" + value);
     }
 
-    Node node() {
+    public Node node() {
         return node;
     }
 
-    InetSocketAddress address() {
+    public InetSocketAddress address() {
         return node.published();
     }
 
-    LockOptions.Builder options() {
+    public LockOptions.Builder options() {
         return options(address());
     }
 
-    static LockOptions.Builder options(InetSocketAddress at) {
+    public static LockOptions.Builder options(InetSocketAddress at) {
         return LockOptions.builder("mysql")
                 .host(at.getHostString(), at.getPort())
                 .user("root")
@@ -153,23 +153,23 @@ final class TestServer implements AutoCloseable {
                 .path(SCHEMA);
     }
 
-    String uri() {
+    public String uri() {
         return "mysql://root:" + PASSWORD + "@" + address().getHostString() + ":"
                 + address().getPort() + "/" + SCHEMA;
     }
 
     /** Returns a JDBC URL with root's credentials and these further parameters. */
-    String jdbcUrl(String subprotocol, String parameters) {
+    public String jdbcUrl(String subprotocol, String parameters) {
         return "jdbc:" + subprotocol + "://" + LockOptions.show(address()) + "/" + SCHEMA + "?user=root&password="
                 + PASSWORD + parameters;
     }
 
     /** Returns a data source such as an application would have. */
-    MysqlDataSource dataSource() {
+    public MysqlDataSource dataSource() {
         return dataSource(address(), "");
     }
 
-    static MysqlDataSource dataSource(InetSocketAddress at, String urlOptions) {
+    public static MysqlDataSource dataSource(InetSocketAddress at, String urlOptions) {
         MysqlDataSource source = new MysqlDataSource();
         source.setUrl("jdbc:mysql://" + at.getHostString() + ":" + at.getPort() + "/" + SCHEMA
                 + "?sslMode=DISABLED&allowPublicKeyRetrieval=true" + urlOptions);
@@ -178,12 +178,12 @@ final class TestServer implements AutoCloseable {
         return source;
     }
 
-    Connection admin() throws SQLException {
+    public Connection admin() throws SQLException {
         return dataSource(address(), "&connectTimeout=5000&socketTimeout=20000" + adminOptions)
                 .getConnection();
     }
 
-    void run(String... statements) throws SQLException {
+    public void run(String... statements) throws SQLException {
         try (Connection admin = admin();
                 Statement statement = admin.createStatement()) {
             for (String sql : statements) {
@@ -193,7 +193,7 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Makes this server a replica, starting at the source's current position, and waits until it is connected. */
-    void replicateFrom(TestServer source) throws Exception {
+    public void replicateFrom(TestServer source) throws Exception {
         source.run(
                 "CREATE USER replicator IDENTIFIED BY 'replicator'",
                 "GRANT REPLICATION SLAVE ON *.* TO replicator",
@@ -208,7 +208,7 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Returns the first column of all rows. */
-    List<String> query(String query) throws SQLException {
+    public List<String> query(String query) throws SQLException {
         List<String> values = new ArrayList<>();
         try (Connection admin = admin();
                 Statement statement = admin.createStatement();
@@ -220,16 +220,16 @@ final class TestServer implements AutoCloseable {
         return values;
     }
 
-    String queryOne(String query) throws SQLException {
+    public String queryOne(String query) throws SQLException {
         return query(query).get(0);
     }
 
-    long queryNumber(String query) throws SQLException {
+    public long queryNumber(String query) throws SQLException {
         return Long.parseLong(queryOne(query));
     }
 
     /** Runs a write, and returns whether the server has synced its log meanwhile. */
-    boolean syncsDuring(Callable<?> write) throws Exception {
+    public boolean syncsDuring(Callable<?> write) throws Exception {
         // MariaDB counts the syncs of its log together with those of its data files.
         String query = queryOne("SELECT VERSION()").contains("MariaDB")
                 ? "SELECT VARIABLE_VALUE FROM information_schema.global_status WHERE VARIABLE_NAME='Innodb_data_fsyncs'"
@@ -240,21 +240,21 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Returns the named lock of a lock in the default namespace. */
-    static String lock(String name) {
+    public static String lock(String name) {
         return NamedLayout.namedLock(SCHEMA, name);
     }
 
     /** Returns the ID of the connection that holds a lock, or "null". */
-    String holder(String name) throws SQLException {
+    public String holder(String name) throws SQLException {
         return queryOne("SELECT IS_USED_LOCK('" + lock(name) + "')");
     }
 
-    boolean isFree(String name) throws SQLException {
+    public boolean isFree(String name) throws SQLException {
         return holder(name).equals("null");
     }
 
     /** Kills the connection that holds a lock. */
-    void killHolder(String name) throws SQLException {
+    public void killHolder(String name) throws SQLException {
         String id = holder(name);
         if (id.equals("null")) {
             throw new IllegalStateException(name + " is not held");
@@ -263,7 +263,7 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Kills a connection, unless it has ended. */
-    void killIfPresent(String id) throws SQLException {
+    public void killIfPresent(String id) throws SQLException {
         try {
             run("KILL " + id);
         } catch (SQLException e) {
@@ -274,19 +274,19 @@ final class TestServer implements AutoCloseable {
     }
 
     /** Counts the locks that are held or waited for, without session markers. */
-    long locks() throws SQLException {
+    public long locks() throws SQLException {
         return queryNumber("SELECT COUNT(*) FROM performance_schema.metadata_locks WHERE OBJECT_TYPE='USER LEVEL LOCK'"
                 + " AND OBJECT_NAME LIKE '" + NamedLayout.LOCK_PREFIX + "%'");
     }
 
     /** Counts the sessions of lock clients. */
-    long sessions() throws SQLException {
+    public long sessions() throws SQLException {
         return queryNumber("SELECT COUNT(*) FROM performance_schema.metadata_locks WHERE OBJECT_TYPE='USER LEVEL LOCK'"
                 + " AND OBJECT_NAME LIKE '" + NamedLayout.MARKER_PREFIX + "%'");
     }
 
     /** Counts the sessions that wait for a named lock. */
-    long waiting() throws SQLException {
+    public long waiting() throws SQLException {
         return queryNumber("SELECT COUNT(*) FROM performance_schema.metadata_locks WHERE OBJECT_TYPE='USER LEVEL LOCK'"
                 + " AND LOCK_STATUS='PENDING'");
     }
