@@ -1,5 +1,6 @@
 package dev.holdfast.lock.mysql;
 
+import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.regex.Pattern;

@@ -2,6 +2,10 @@ package dev.holdfast.lock.mysql;
 
 import com.mysql.cj.jdbc.NonRegisteringDriver;
 import dev.holdfast.lock.Credentials;
+import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
+import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
+import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
+import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
 import dev.holdfast.lock.spi.support.CredentialsCache;
 import java.io.IOException;
 import java.io.InputStream;

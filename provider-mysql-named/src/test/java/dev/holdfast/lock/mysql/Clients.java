@@ -3,6 +3,8 @@ package dev.holdfast.lock.mysql;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
+import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
 import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;

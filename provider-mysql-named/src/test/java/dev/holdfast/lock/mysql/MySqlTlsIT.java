@@ -12,6 +12,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.mysql.internal.named.NamedLayout;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority.Identity;
 import java.io.IOException;

@@ -11,6 +11,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;

@@ -2,6 +2,8 @@ package dev.holdfast.lock.mysql;
 
 import com.mysql.cj.jdbc.MysqlDataSource;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.mysql.internal.named.NamedLayout;
+import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Wait;

@@ -3,6 +3,7 @@ package dev.holdfast.lock.mysql.internal.lease;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.mysql.internal.lease.Database.Request;
+import dev.holdfast.lock.mysql.internal.server.LeaseSettings;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.TimeSource;

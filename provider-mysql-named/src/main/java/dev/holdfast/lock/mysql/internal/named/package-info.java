@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.lock.mysql.internal.named;
+
+import org.jspecify.annotations.NullMarked;

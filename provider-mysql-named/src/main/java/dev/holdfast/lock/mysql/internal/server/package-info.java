@@ -1,0 +1,4 @@
+@NullMarked
+package dev.holdfast.lock.mysql.internal.server;
+
+import org.jspecify.annotations.NullMarked;

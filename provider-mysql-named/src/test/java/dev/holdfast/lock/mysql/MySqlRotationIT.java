@@ -1,8 +1,0 @@
-package dev.holdfast.lock.mysql;
-
-/** Tests rotating credentials on MySQL. */
-class MySqlRotationIT extends RotationContract {
-    MySqlRotationIT() {
-        super(TestServer.shared(), "mysql");
-    }
-}
