@@ -4,11 +4,9 @@ import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
 import dev.holdfast.lock.mysql.internal.lease.LeaseBackend;
-import dev.holdfast.lock.mysql.internal.lease.LeaseServer;
 import dev.holdfast.lock.mysql.internal.named.MySqlBackend;
 import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import dev.holdfast.lock.mysql.internal.server.JdbcParameters;
-import dev.holdfast.lock.mysql.internal.server.LeaseSettings;
 import dev.holdfast.lock.mysql.internal.server.MySqlGuarantees;
 import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
 import dev.holdfast.lock.spi.BackendException;
@@ -105,11 +103,9 @@ public final class MySqlLockProvider implements LockProvider {
     private static LockBackend openBackend(ConnectionSource source, MySqlSettings settings, TimeSource time)
             throws BackendException {
         MySqlBackend.initializeLateClasses();
-        if (!settings.usesLeaseTable()) {
-            return MySqlBackend.open(source, settings, time);
-        }
-        LeaseSettings table = settings.leaseTable().orElseThrow();
-        return LeaseBackend.open(new LeaseServer(source, settings, table.connections(), time), table, time);
+        return settings.usesLeaseTable()
+                ? LeaseBackend.open(source, settings, time)
+                : MySqlBackend.open(source, settings, time);
     }
 
     @Override

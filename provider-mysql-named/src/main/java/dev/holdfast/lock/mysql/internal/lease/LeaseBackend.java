@@ -2,8 +2,10 @@ package dev.holdfast.lock.mysql.internal.lease;
 
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockStatus;
-import dev.holdfast.lock.mysql.internal.lease.Database.Request;
+import dev.holdfast.lock.mysql.internal.lease.LeaseServer.Request;
+import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import dev.holdfast.lock.mysql.internal.server.LeaseSettings;
+import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.TimeSource;
@@ -28,27 +30,29 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     private static final long MAX_FLOOR = 1L << 62;
     private static final int LOCK_WAIT_TIMEOUT = 1205;
 
-    private final Database database;
+    private final LeaseServer server;
     private final LeaseSettings settings;
     private final TimeSource time;
     private final LeaseTable table;
     private final Sweeper sweeper;
     private volatile boolean prepared;
 
-    private LeaseBackend(Database database, LeaseSettings settings, TimeSource time) {
+    private LeaseBackend(LeaseServer server, LeaseSettings settings, TimeSource time) {
         super(time, settings.pollInterval(), (settings.connections() - RENEWAL_CONNECTIONS) / 2);
-        this.database = database;
+        this.server = server;
         this.settings = settings;
         this.time = time;
         this.table = new LeaseTable(settings.namespace(), settings.clockTokens());
         this.sweeper = new Sweeper(time, this::deleteIdleRows);
     }
 
-    /** Probes the server and prepares the tables. Closes the database on failure. */
-    public static LeaseBackend open(Database database, LeaseSettings settings, TimeSource time)
+    /** Probes the server and prepares the tables. Closes the source on failure. */
+    public static LeaseBackend open(ConnectionSource source, MySqlSettings settings, TimeSource time)
             throws BackendException {
-        return Backends.open("MySQL", database::close, () -> {
-            LeaseBackend backend = new LeaseBackend(database, settings, time);
+        LeaseSettings table = settings.leaseTable().orElseThrow();
+        LeaseServer server = new LeaseServer(source, settings, table.connections(), time);
+        return Backends.open("MySQL", server::close, () -> {
+            LeaseBackend backend = new LeaseBackend(server, table, time);
             try {
                 backend.connect();
             } catch (BackendException e) {
@@ -64,7 +68,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     private void connect() throws BackendException, InterruptedException {
         long connectTimeout = 2 * settings.operationTimeout();
         send(time.nanoTime() + connectTimeout, timeout -> {
-            database.connect(deadline(timeout));
+            server.connect(deadline(timeout));
             return true;
         });
         if (settings.lazy()) {
@@ -97,7 +101,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     @Override
     protected OptionalLong take(String name, String owner, Duration lease, Duration timeout)
             throws BackendException, InterruptedException {
-        OptionalLong token = database.run(
+        OptionalLong token = server.run(
                 "an acquire", deadline(timeout), withTables(statement -> table.take(statement, name, owner, lease)));
         sweeper.sweepIfDue();
         return token;
@@ -116,7 +120,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     protected boolean free(String name, String owner, Duration timeout) throws BackendException, InterruptedException {
-        return database.run("a release", deadline(timeout), statement -> table.free(statement, name, owner));
+        return server.run("a release", deadline(timeout), statement -> table.free(statement, name, owner));
     }
 
     @Override
@@ -168,13 +172,13 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
             throws BackendException, InterruptedException {
         long deadline = deadline(timeout);
         try {
-            return database.run(operation, deadline, request);
+            return server.run(operation, deadline, request);
         } catch (BackendException first) {
             if (first.getCause() == null || !shouldResend(first.getCause()) || Deadlines.hasPassed(time, deadline)) {
                 throw first;
             }
             try {
-                return database.run(operation, deadline, request);
+                return server.run(operation, deadline, request);
             } catch (BackendException second) {
                 throw second.kind() == BackendException.Kind.UNCLEAR ? second : first;
             }
@@ -187,7 +191,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     protected boolean shouldResend(Throwable failure) {
-        return database.needsNewConnection(failure);
+        return server.needsNewConnection(failure);
     }
 
     @Override
@@ -202,7 +206,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     protected String explainTimeout() {
-        return database.explainTimeout();
+        return server.explainTimeout();
     }
 
     @Override
@@ -212,7 +216,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     public Observed observed() {
-        return database.observed();
+        return server.observed();
     }
 
     @Override
@@ -222,6 +226,6 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     @Override
     public void close() {
-        database.close();
+        server.close();
     }
 }

@@ -13,10 +13,21 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 
-/** Runs the lease table's requests in pooled sessions, and translates their failures. */
-public final class LeaseServer implements Database {
+/** Runs the lease table's requests in pooled sessions, and translates their failures. Thread-safe. */
+final class LeaseServer {
     private static final System.Logger LOG = System.getLogger("dev.holdfast.lock.mysql");
+
+    /**
+     * Statements that each commit by themselves. A request is repeated after a deadlock or a write conflict.
+     *
+     * @param <T> the type of the result
+     */
+    interface Request<T> {
+        /** Executes the statements. */
+        T run(Statement statement) throws SQLException;
+    }
 
     private interface SessionRequest<T> {
         T run(LeaseSession session) throws SQLException;
@@ -29,7 +40,7 @@ public final class LeaseServer implements Database {
     private final LeaseMonitor monitor;
     private final StalledStatements stalled;
 
-    public LeaseServer(ConnectionSource source, MySqlSettings settings, int connections, TimeSource time) {
+    LeaseServer(ConnectionSource source, MySqlSettings settings, int connections, TimeSource time) {
         this.source = source;
         this.settings = settings;
         this.time = time;
@@ -38,8 +49,8 @@ public final class LeaseServer implements Database {
         this.monitor = new LeaseMonitor(settings, time, this::probeInBackground, pool::retireAll);
     }
 
-    @Override
-    public void connect(long deadline) throws BackendException, InterruptedException {
+    /** Probes the server for the first time, and refuses an unsuitable one. Blocks as {@link #run} does. */
+    void connect(long deadline) throws BackendException, InterruptedException {
         pool.checkIn(pool.checkOut(deadline), false);
         monitor.start();
     }
@@ -76,9 +87,12 @@ public final class LeaseServer implements Database {
         return Math.max(settings.operationTimeout(), deadline - time.nanoTime());
     }
 
-    @Override
-    public <T> T run(String operation, long deadline, Request<T> request)
-            throws BackendException, InterruptedException {
+    /**
+     * Runs a request on the calling thread. The request does not start after the deadline, but can end after it.
+     *
+     * @param operation names the request in messages
+     */
+    <T> T run(String operation, long deadline, Request<T> request) throws BackendException, InterruptedException {
         return runInSession(operation, deadline, session -> {
             SQLException conflict = null;
             do {
@@ -142,26 +156,26 @@ public final class LeaseServer implements Database {
         }
     }
 
-    @Override
-    public boolean needsNewConnection(Throwable cause) {
+    /** Returns whether a request that failed with this cause may succeed at once on a new connection. */
+    boolean needsNewConnection(Throwable cause) {
         return cause instanceof SQLException e
                 && (MySqlErrors.isNotPrimary(e) || (MySqlErrors.endsSession(e) && !MySqlErrors.isTimeout(e)));
     }
 
-    @Override
-    public String explainTimeout() {
+    /** Returns the likely cause of a timeout, without blocking. */
+    String explainTimeout() {
         return source.isBorrowed()
                 ? "the server is slow, or the data source has no free connection; give the locks a pool of their own"
                 : settings.server() + " did not respond in time; check the server, the network and operation-timeout";
     }
 
-    @Override
-    public Observed observed() {
+    /** Returns the guarantees of the latest probe, without blocking. */
+    Observed observed() {
         return monitor.observed();
     }
 
-    @Override
-    public void close() {
+    /** Closes the connections. */
+    void close() {
         monitor.close();
         pool.close();
         source.close();
