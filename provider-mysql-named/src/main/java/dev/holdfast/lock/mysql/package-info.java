@@ -1,36 +1,16 @@
 /**
- * Locks on the named locks of one MySQL or MariaDB server, with fencing tokens from a table.
+ * Locks on MySQL or MariaDB. {@link dev.holdfast.lock.mysql.MySqlLockProvider} opens them, and
+ * {@link dev.holdfast.lock.mysql.TokenGuard} fences an application's table.
  *
- * <p>The option {@code lease-table=true} selects another algorithm, which the package {@code internal.lease} explains.
- * The classes named {@code Lease*} give it connections and guarantees.
- *
- * <p><b>Algorithm.</b> A session takes a lock with {@code GET_LOCK}, and then commits the increment of a counter, which
- * is the token. Uncontended locks share a few sessions. A waiter blocks at the server in a dedicated session. A renewal
- * checks that the session still holds the lock, and a release calls {@code RELEASE_LOCK}.
- *
- * <p><b>Safety.</b> The server grants a named lock to one session at a time, and increments the counter only for that
- * session. The session's {@code wait_timeout} covers its longest lease, so a silent client's locks outlast their lease
- * validity. Each lock statement checks the session's identity, which exposes a reconnect or a multiplexing proxy. The
- * server frees the locks of a killed or reset session at once; only fencing then protects a resource from the former
- * holder.
- *
- * <p><b>Classes.</b> Read {@code MySqlAcquirer} first, and then {@code MySqlGranter}. {@code MySqlBackend} and
- * {@code MySqlContext} connect these groups:
+ * <p>The provider takes connections from a {@code DriverSource} or an {@code ApplicationSource}, and selects one of two
+ * algorithms. Each algorithm has its own package and safety argument, and neither depends on the other:
  *
  * <ul>
- *   <li>SQL: {@code MySqlDialect}, {@code NamedLocks}, {@code MySqlCounter}, {@code MySqlNames}.
- *   <li>Waiting and cancelling: {@code MySqlQueueEntry}, {@code UnresolvedRequests}, {@code SessionTerminator}.
- *   <li>Holding: {@code MySqlHold}, {@code HoldRegistry}, {@code MySqlRenewer}, {@code MySqlReleaser},
- *       {@code IdleTimeout}.
- *   <li>Sessions: {@code SessionFactory} opens a {@code MySqlSession} on a {@code ConnectionSource}, and
- *       {@code SessionPool} lends it. {@code StatementRunner} and {@code SessionBatcher} run requests.
- *   <li>Guarantees: {@code ServerMonitor}, {@code MySqlProbe}, {@code ReplicationProbe}, {@code MySqlGuarantees}.
- *   <li>Inspection and revocation: {@code MySqlInspector}, {@code NamePublisher}.
+ *   <li>{@code internal.named} holds the server's named locks in sessions, and is the default.
+ *   <li>{@code internal.lease} stores leases in a table, for {@code lease-table=true}.
  * </ul>
  *
- * <p><b>Threads.</b> JDBC calls block, and one thread at a time uses a session. A caller's thread uses only a session
- * on which no other holder depends. All other requests run on the workers of the client's {@code TimeSource}, so a
- * suspended caller delays no renewal. Short-lived threads close the connections.
+ * <p>Both use the settings, errors and probes of {@code internal.server}. The internal packages are not API.
  */
 @NullMarked
 package dev.holdfast.lock.mysql;

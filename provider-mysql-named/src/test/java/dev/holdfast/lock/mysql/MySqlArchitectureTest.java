@@ -1,5 +1,9 @@
 package dev.holdfast.lock.mysql;
 
+import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import dev.holdfast.lock.tck.arch.ApiListing;
 import dev.holdfast.lock.tck.arch.HoldfastRules;
 import java.nio.file.Path;
@@ -19,6 +23,31 @@ class MySqlArchitectureTest {
                         "com.mysql.cj..",
                         "org.springframework..")
                 .check(15);
+    }
+
+    @Test
+    void algorithmsShareOnlyTheServerPackage() {
+        String root = MySqlLockProvider.class.getPackageName();
+        layeredArchitecture()
+                .consideringOnlyDependenciesInLayers()
+                .layer("provider")
+                .definedBy(root)
+                .layer("named")
+                .definedBy(root + ".internal.named..")
+                .layer("lease")
+                .definedBy(root + ".internal.lease..")
+                .layer("server")
+                .definedBy(root + ".internal.server..")
+                .whereLayer("named")
+                .mayOnlyAccessLayers("server")
+                .whereLayer("lease")
+                .mayOnlyAccessLayers("server")
+                .whereLayer("server")
+                .mayNotAccessAnyLayer()
+                .because("a reader must understand each algorithm without the other")
+                .check(new ClassFileImporter()
+                        .withImportOption(new DoNotIncludeTests())
+                        .importPackages(root));
     }
 
     @Test

@@ -4,15 +4,20 @@
  * <p>Each lock name has one row with its owner, its expiry and its latest token. Every change is one statement that
  * commits by itself, so a lease depends on no connection. Waiters poll.
  *
+ * <p><b>Safety.</b> An acquire tests the expiry, sets the owner and raises the token under one row lock. The client
+ * counts a lease from before its request, so its lease validity ends before the row expires, unless the server's clock
+ * jumps ahead.
+ *
  * <p>Read the classes in this order:
  *
  * <ul>
  *   <li>{@code LeaseSchema} defines the tables, and checks them before the first grant.
- *   <li>{@code LeaseTable} has the statements and the safety argument.
+ *   <li>{@code LeaseTable} has the statements and the full safety argument.
  *   <li>{@code LeaseBackend} implements the SPI with those statements.
  *   <li>{@code Sweeper} deletes the rows of unused names.
- *   <li>{@code Database} runs the statements. {@code LeaseServer} implements it in the provider's package, where it
- *       shares logins, TLS, errors and probes with the named locks.
+ *   <li>{@code LeaseServer} runs each request in a {@code LeaseSession} from the {@code LeasePool}.
+ *       {@code StalledStatements} keeps timed-out statements from piling up at the server.
+ *   <li>{@code LeaseMonitor} runs the probes of {@code internal.server}, and keeps the guarantees current.
  * </ul>
  */
 @NullMarked
