@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Wraps a data source to imitate a server, a proxy or a pool. */
 public final class Intercepted {
+    static final String PLAIN_SELECT = "SELECT(?!.*(FOR UPDATE|_LOCK|@holdfast)).*";
+
     /** Handles a call of a data source, a connection or a statement. */
     private interface Interceptor {
         @Nullable
@@ -35,11 +37,14 @@ public final class Intercepted {
 
     /** Returns a proxy that sends each SELECT to the replica, unless the statement locks or uses a user variable. */
     public static DataSource readsFrom(Connection replica, DataSource primary) {
+        return routing(PLAIN_SELECT, replica, primary);
+    }
+
+    /** Returns a proxy that sends the queries that match a regular expression to the replica. */
+    static DataSource routing(String queries, Connection replica, DataSource primary) {
         return wrap(DataSource.class, primary, (target, method, arguments, original) -> {
             String sql = method.equals("executeQuery") && arguments != null ? (String) arguments[0] : "";
-            return sql.matches("SELECT(?!.*(FOR UPDATE|_LOCK|@holdfast)).*")
-                    ? replica.createStatement().executeQuery(sql)
-                    : original.call();
+            return sql.matches(queries) ? replica.createStatement().executeQuery(sql) : original.call();
         });
     }
 

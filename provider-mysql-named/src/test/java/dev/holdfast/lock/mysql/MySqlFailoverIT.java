@@ -4,6 +4,7 @@ import static dev.holdfast.lock.mysql.Clients.open;
 import static dev.holdfast.lock.mysql.Clients.request;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertAll;
 
 import com.mysql.cj.NativeSession;
 import com.mysql.cj.jdbc.JdbcConnection;
@@ -33,6 +34,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -107,6 +109,14 @@ class MySqlFailoverIT {
     @Test
     void proxyThatReadsFromALaggingReplicaRaisesNoGuarantee() throws Exception {
         follow(second, first);
+        first.run(
+                "CREATE USER lister IDENTIFIED BY '" + TestServer.PASSWORD + "'",
+                "GRANT ALL ON app.* TO lister",
+                "GRANT REPLICATION SLAVE ON *.* TO lister");
+        Wait.until(
+                "the replica has the user",
+                () -> second.query("SELECT User FROM mysql.user WHERE Repl_slave_priv='Y'")
+                        .contains("lister"));
         second.run("STOP REPLICA SQL_THREAD");
         first.run(
                 "CREATE USER least IDENTIFIED BY '" + TestServer.PASSWORD + "'",
@@ -122,6 +132,36 @@ class MySqlFailoverIT {
                     assertThat(nextToken(client)).isPositive();
                 }
             }
+        }
+        assertAll(
+                () -> assertReplicaListRaisesNothing("false"),
+                () -> assertReplicaListRaisesNothing("true"),
+                () -> assertWritableReplicaIsRefused("false"),
+                () -> assertWritableReplicaIsRefused("true"));
+    }
+
+    /** The user may list replicas, but may not read performance_schema, which would contradict the empty list. */
+    private void assertReplicaListRaisesNothing(String leaseTable) throws SQLException {
+        MysqlDataSource direct = first.dataSource();
+        direct.setUser("lister");
+        try (Connection replica = second.dataSource().getConnection("lister", TestServer.PASSWORD);
+                LockClient client = open(
+                        Intercepted.routing("SHOW REPLICAS|" + Intercepted.PLAIN_SELECT, replica, direct),
+                        "lease-table",
+                        leaseTable)) {
+            assertThat(client.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);
+        }
+    }
+
+    /** Together, the answers describe a writable server with neither a source nor a replica. */
+    private void assertWritableReplicaIsRefused(String leaseTable) throws SQLException {
+        second.run("SET GLOBAL read_only=OFF");
+        try (Connection replica = second.admin()) {
+            DataSource proxy = Intercepted.routing(
+                    "SHOW (REPLICAS|GLOBAL VARIABLES.*)|" + Intercepted.PLAIN_SELECT, replica, first.dataSource());
+            assertThatThrownBy(() -> open(proxy, "lease-table", leaseTable).close())
+                    .isInstanceOf(LockRefusedException.class)
+                    .hasMessageContaining("a proxy must send every statement to the primary");
         }
     }
 

@@ -54,7 +54,27 @@ public record MySqlProbe(
         SemiSync semiSync = settings.assumes(Assumption.LOSSLESS_FAILOVER) && session.dialect() == MySqlDialect.MYSQL
                 ? SemiSync.probe(session, version, serverUuid(variables))
                 : SemiSync.UNKNOWN;
-        return new MySqlProbe(variables, session.schema(), replication, semiSync, JdbcRouting.of(session.url()));
+        MySqlProbe probe =
+                new MySqlProbe(variables, session.schema(), replication, semiSync, JdbcRouting.of(session.url()));
+        // A read-only server is refused anyway. Any Galera node may answer, and one that is behind delays a SELECT.
+        if (!probe.isReadOnly() && !isGalera(variables)) {
+            probe.requirePrimary(session);
+        }
+        return probe;
+    }
+
+    /**
+     * Throws unless the variables are those of the server to which a proxy sends locking reads, and so the writes.
+     *
+     * <p>A transaction would keep the whole probe on that server. However, a server that kills idle transactions would
+     * then free the named locks of a client that pauses during a probe.
+     */
+    private void requirePrimary(SqlSession session) throws SQLException {
+        Long primary = SqlSession.firstLong(session.statement().executeQuery("SELECT @@global.server_id FOR UPDATE"));
+        if (!variable("server_id").equals(String.valueOf(primary))) {
+            throw MySqlErrors.notPrimary("one connection reached the servers with server_id " + variable("server_id")
+                    + " and " + primary + "; a proxy must send every statement to the primary");
+        }
     }
 
     /** Runs a {@code SHOW VARIABLES}, and returns a modifiable map with lower-case names. */

@@ -87,6 +87,10 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
     private static int countReplicas(SqlSession session, String serverUuid, boolean oldNames, int readers)
             throws SQLException {
         int listed = countRows(session, oldNames ? "SHOW SLAVE HOSTS" : "SHOW REPLICAS");
+        if (listed == 0 && readers != 0) {
+            // The empty list may be a replica's. This query needs no privilege, and reveals a proxy that reads there.
+            return selectCount(session, serverUuid, "0");
+        }
         if (listed != UNKNOWN || readers <= 0) {
             return listed != UNKNOWN ? listed : readers;
         }
