@@ -12,6 +12,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.mysql.internal.named.NamedLayout;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority.Identity;
 import java.io.IOException;
@@ -92,8 +93,8 @@ class MySqlTlsIT {
             server.run(
                     "CREATE USER secured IDENTIFIED BY '" + TestServer.PASSWORD + "' REQUIRE SSL",
                     "CREATE USER known IDENTIFIED BY '" + TestServer.PASSWORD + "' REQUIRE X509",
-                    MySqlCounter.CREATE_TABLE,
-                    MySqlCounter.INSERT_ROWS,
+                    NamedLayout.CREATE_TABLE,
+                    NamedLayout.INSERT_ROWS,
                     "GRANT SELECT, UPDATE ON app.holdfast_token TO secured",
                     "GRANT ALL ON app.* TO known");
             try (LockClient locks = open(server, "localhost", "secured", trust);
