@@ -161,7 +161,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
                         long limit = Math.max(ms(10).toNanos(), Math.min(ms(100).toNanos(), waited / 4));
                         assertThat(takeTimes.get(i) - takeTimes.get(i - 1)).isBetween(limit / 2 - 1, limit);
                     }
-                    time.sleep(ms(1200));
+                    time.sleep(ms(200));
                 }
             }
         });
@@ -181,30 +181,18 @@ class PollingBackendTest extends VirtualTimeTestBase {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, 50, 100", "10, 50, 100", "85, 5, 10"})
-    void shortWaitsAddUpIfTheyFillOverAThirdOfTheTime(int idleMillis, int shortest, int longest) throws Exception {
+    @CsvSource({"0, true", "1, true", "5, false", "85, false"})
+    void onlyALoopWithoutAPauseLosesItsQuickPolls(int idleMillis, boolean slowed) throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
-                for (int i = 0; i < 100; i++) {
-                    waitFor(client, ms(30));
+                for (int i = 0; i < 50; i++) {
+                    takeTimes.clear();
+                    waitFor(client, ms(150));
                     time.sleep(ms(idleMillis));
                 }
-                time.sleep(ms(200));
-                assertThat(waitFor(client, ms(1))).isBetween(ms(shortest), ms(longest));
-            }
-        });
-    }
-
-    @Test
-    void shortWaitsAddUpAcrossTheClientsOwnHolds() throws Exception {
-        timed(() -> {
-            try (LockClient client = openPolled(ms(100))) {
-                for (int i = 0; i < 100; i++) {
-                    waitFor(client, ms(30));
-                    client.run(X, lease -> time.sleep(ms(85)));
-                }
-                time.sleep(ms(200));
-                assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
+                Duration longest = ms(slowed ? 100 : 10);
+                assertThat(Duration.ofNanos(takeTimes.get(1) - takeTimes.get(0)))
+                        .isBetween(longest.dividedBy(2), longest);
             }
         });
     }

@@ -307,6 +307,9 @@ public final class AcquireOperation extends Repairable implements Operation {
             tokenFloor = context.tokens().highestSeen(attempt.name());
         }
         signalsSeen = entry().subscription().signalCount();
+        if (context.backend() instanceof PollingBackend polling) {
+            context.client().loopDetector().recordRequest(attempt.name(), polling.pollInterval(), time.nanoTime());
+        }
         if (place == null && pausesForPollingWaiters()) {
             return State.REQUEST;
         }
@@ -403,17 +406,11 @@ public final class AcquireOperation extends Repairable implements Operation {
 
     private State acceptOrReplace(AcquireResult.Granted grant) {
         attempt.recordRequest(grant.confirmedAt());
-        long now = time.nanoTime();
-        if (context.backend() instanceof PollingBackend polling) {
-            context.client()
-                    .quickPolls()
-                    .recordGrant(
-                            attempt.name(),
-                            table.waiterCount(entry()),
-                            polling.pollInterval(),
-                            grant.confirmedAt(),
-                            now);
+        if (context.backend() instanceof PollingBackend) {
+            context.client().quickPolls().recordGrant(attempt.name());
+            context.client().loopDetector().recordGrant(attempt.name(), table.waiterCount(entry()));
         }
+        long now = time.nanoTime();
         LeaseValidity validity =
                 new LeaseValidity(context.backend(), caller.request(), attempt.lease(), grant.confirmedAt(), now);
         if (validity.isValidAt(now)) {
@@ -451,7 +448,10 @@ public final class AcquireOperation extends Repairable implements Operation {
             delay = Math.min(Durations.nanos(busy.retryAfter()), RetryPolicy.MAX_SIGNAL_WAIT);
             context.gaps().recordRetryDelay(delay);
             if (context.backend() instanceof PollingBackend polling) {
-                delay = context.client().quickPolls().pause(attempt.name(), delay, polling.pollInterval(), now);
+                long quick = context.client().quickPolls().pause(attempt.name(), delay, polling.pollInterval(), now);
+                boolean loops =
+                        context.client().loopDetector().recordRefusal(attempt.name(), polling.pollInterval(), now);
+                delay = loops ? delay : quick;
             }
             if (context.backend() instanceof ReleaseSignals signals
                     && !table.isClosed()

@@ -16,7 +16,8 @@ public record ClientState(
         AcquireLimiter limiter,
         ViewHolds views,
         AsyncPools pools,
-        QuickPolls quickPolls) {
+        QuickPolls quickPolls,
+        LoopDetector loopDetector) {
     public static ClientState create(TimeSource time) {
         MaintenanceLoop loop = new MaintenanceLoop(time);
         BackgroundLog log = new BackgroundLog(time, loop);
@@ -33,6 +34,7 @@ public record ClientState(
                 limiter,
                 views,
                 new AsyncPools(time),
-                new QuickPolls());
+                new QuickPolls(),
+                new LoopDetector());
     }
 }

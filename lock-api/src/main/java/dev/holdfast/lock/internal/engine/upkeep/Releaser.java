@@ -11,7 +11,7 @@ import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.state.HoldFinisher;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.LockTable;
-import dev.holdfast.lock.internal.engine.state.QuickPolls;
+import dev.holdfast.lock.internal.engine.state.LoopDetector;
 import dev.holdfast.lock.internal.engine.task.AsyncPools;
 import dev.holdfast.lock.internal.engine.task.BackgroundLog;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
@@ -40,7 +40,7 @@ public final class Releaser implements HoldFinisher {
     private final CleanupRetrier cleanup;
     private final DeferredReleases deferred;
     private final PollingGaps gaps;
-    private final QuickPolls quickPolls;
+    private final LoopDetector loopDetector;
     private final AsyncPools pools;
 
     private final AtomicBoolean loggedRefusal = new AtomicBoolean();
@@ -64,7 +64,7 @@ public final class Releaser implements HoldFinisher {
         this.loop = client.loop();
         this.log = client.log();
         this.pools = client.pools();
-        this.quickPolls = client.quickPolls();
+        this.loopDetector = client.loopDetector();
         this.tokens = tokens;
         this.renewer = renewer;
         this.cleanup = cleanup;
@@ -244,7 +244,7 @@ public final class Releaser implements HoldFinisher {
                 afterRequest(lock, outcome);
                 gaps.recordRelease(lock, time.nanoTime());
                 if (backend instanceof PollingBackend) {
-                    quickPolls.recordRelease(lock.attempt().name(), time.nanoTime());
+                    loopDetector.recordRelease(lock.attempt().name(), time.nanoTime());
                 }
                 table.leave(lock);
             } catch (Throwable e) {
