@@ -7,10 +7,10 @@
  * checks that the session still holds the lock, and a release calls {@code RELEASE_LOCK}.
  *
  * <p><b>Safety.</b> The server grants a named lock to one session at a time, and increments the counter only for that
- * session. The session's {@code wait_timeout} covers its longest lease, so a silent client's locks outlast their lease
- * validity. Each lock statement checks the session's identity, which exposes a reconnect or a multiplexing proxy. The
- * server frees the locks of a killed or reset session at once; only fencing then protects a resource from the former
- * holder.
+ * session ({@code MySqlCounter}). The session's {@code wait_timeout} covers its longest lease, so a silent client's locks
+ * outlast their lease validity ({@code IdleTimeout}). Each statement of {@code NamedLocks} checks the session's identity,
+ * which exposes a reconnect or a multiplexing proxy. The server frees the locks of a killed or reset session at once; only
+ * fencing then protects a resource from the former holder.
  *
  * <p><b>Classes.</b> Read {@code MySqlAcquirer} first, and then {@code MySqlGranter}. {@code MySqlBackend} and
  * {@code MySqlContext} connect these groups:
@@ -21,7 +21,8 @@
  *   <li>Holding: {@code MySqlHold}, {@code HoldRegistry}, {@code MySqlRenewer}, {@code MySqlReleaser},
  *       {@code IdleTimeout}.
  *   <li>Sessions: {@code SessionFactory} opens a {@code MySqlSession} on a {@code ConnectionSource}, and
- *       {@code SessionPool} lends it. {@code StatementRunner} and {@code SessionBatcher} run requests.
+ *       {@code SessionPool} lends it from the {@code SharedSessions} or the {@code DedicatedSessions}.
+ *       {@code StatementRunner} and {@code SessionBatcher} run requests.
  *   <li>Guarantees: {@code ServerMonitor} runs the probes of {@code internal.server}. {@code LeaseTableWarning}
  *       reports a schema in which clients use the other algorithm.
  *   <li>Inspection and revocation: {@code MySqlInspector}, {@code NamePublisher}.

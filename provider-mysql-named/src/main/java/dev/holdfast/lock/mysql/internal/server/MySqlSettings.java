@@ -219,7 +219,8 @@ public record MySqlSettings(
         in.require(options.user().isPresent(), "the user is missing; add one, as in mysql://user:password@host/schema");
         in.require(
                 !in.get(LEASE_TABLE) || !options.path().isEmpty(),
-                "the schema for the lease table is missing; add one, as in mysql://user:password@host/schema");
+                "the schema for the lease table is missing; add one, as in"
+                        + " mysql://user:password@host/schema?lease-table=true");
         in.require(
                 in.get(LEASE_TABLE) || !in.get(FENCING) || !options.path().isEmpty(),
                 "the schema for the token counter is missing; add one, as in mysql://user:password@host/schema, or"
