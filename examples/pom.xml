@@ -18,6 +18,14 @@
 
   <dependencyManagement>
     <dependencies>
+      <!-- Spring Boot's BOM would give the rest of the driver another version than the parent gives mongodb-driver-sync. -->
+      <dependency>
+        <groupId>org.mongodb</groupId>
+        <artifactId>mongodb-driver-bom</artifactId>
+        <version>${mongodb.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
