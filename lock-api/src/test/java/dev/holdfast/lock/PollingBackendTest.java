@@ -161,38 +161,37 @@ class PollingBackendTest extends VirtualTimeTestBase {
                         long limit = Math.max(ms(10).toNanos(), Math.min(ms(100).toNanos(), waited / 4));
                         assertThat(takeTimes.get(i) - takeTimes.get(i - 1)).isBetween(limit / 2 - 1, limit);
                     }
-                    time.sleep(ms(200));
+                    time.sleep(s(1));
                 }
             }
         });
     }
 
     @Test
-    void pausesKeepTheirFullLengthForAHundredIntervalsAfterALongWait() throws Exception {
+    void quickPollsReturnWithinTenIntervalsAfterALongWait() throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
-                waitFor(client, ms(700));
-                time.sleep(ms(9800));
-                assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
-                time.sleep(ms(200));
+                waitFor(client, s(9));
+                assertThat(waitFor(client, ms(1))).isBetween(ms(30), ms(100));
+                time.sleep(s(1));
                 assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
             }
         });
     }
 
     @ParameterizedTest
-    @CsvSource({"0, true", "1, true", "5, false", "85, false"})
-    void onlyALoopWithoutAPauseLosesItsQuickPolls(int idleMillis, boolean slowed) throws Exception {
+    @CsvSource({"0, true", "5, true", "200, false"})
+    void aClientThatAlwaysWinsSoonIsSlowedIfItWaitsMostOfTheTime(int idleMillis, boolean slowed) throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
-                for (int i = 0; i < 50; i++) {
-                    takeTimes.clear();
-                    waitFor(client, ms(150));
+                for (int i = 0; i < 100; i++) {
+                    waitFor(client, ms(110));
                     time.sleep(ms(idleMillis));
                 }
-                Duration longest = ms(slowed ? 100 : 10);
+                takeTimes.clear();
+                waitFor(client, ms(150));
                 assertThat(Duration.ofNanos(takeTimes.get(1) - takeTimes.get(0)))
-                        .isBetween(longest.dividedBy(2), longest);
+                        .isBetween(ms(slowed ? 20 : 5), ms(slowed ? 100 : 10));
             }
         });
     }

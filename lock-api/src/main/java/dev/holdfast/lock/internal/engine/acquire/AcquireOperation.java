@@ -307,9 +307,6 @@ public final class AcquireOperation extends Repairable implements Operation {
             tokenFloor = context.tokens().highestSeen(attempt.name());
         }
         signalsSeen = entry().subscription().signalCount();
-        if (context.backend() instanceof PollingBackend polling) {
-            context.client().loopDetector().recordRequest(attempt.name(), polling.pollInterval(), time.nanoTime());
-        }
         if (place == null && pausesForPollingWaiters()) {
             return State.REQUEST;
         }
@@ -406,11 +403,10 @@ public final class AcquireOperation extends Repairable implements Operation {
 
     private State acceptOrReplace(AcquireResult.Granted grant) {
         attempt.recordRequest(grant.confirmedAt());
-        if (context.backend() instanceof PollingBackend) {
-            context.client().quickPolls().recordGrant(attempt.name());
-            context.client().loopDetector().recordGrant(attempt.name(), table.waiterCount(entry()));
-        }
         long now = time.nanoTime();
+        if (context.backend() instanceof PollingBackend) {
+            context.client().quickPolls().recordGrant(attempt.name(), now);
+        }
         LeaseValidity validity =
                 new LeaseValidity(context.backend(), caller.request(), attempt.lease(), grant.confirmedAt(), now);
         if (validity.isValidAt(now)) {
@@ -448,10 +444,7 @@ public final class AcquireOperation extends Repairable implements Operation {
             delay = Math.min(Durations.nanos(busy.retryAfter()), RetryPolicy.MAX_SIGNAL_WAIT);
             context.gaps().recordRetryDelay(delay);
             if (context.backend() instanceof PollingBackend polling) {
-                long quick = context.client().quickPolls().pause(attempt.name(), delay, polling.pollInterval(), now);
-                boolean loops =
-                        context.client().loopDetector().recordRefusal(attempt.name(), polling.pollInterval(), now);
-                delay = loops ? delay : quick;
+                delay = context.client().quickPolls().pause(attempt.name(), delay, polling.pollInterval(), now);
             }
             if (context.backend() instanceof ReleaseSignals signals
                     && !table.isClosed()

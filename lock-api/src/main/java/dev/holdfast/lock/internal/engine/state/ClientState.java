@@ -16,8 +16,7 @@ public record ClientState(
         AcquireLimiter limiter,
         ViewHolds views,
         AsyncPools pools,
-        QuickPolls quickPolls,
-        LoopDetector loopDetector) {
+        QuickPolls quickPolls) {
     public static ClientState create(TimeSource time) {
         MaintenanceLoop loop = new MaintenanceLoop(time);
         BackgroundLog log = new BackgroundLog(time, loop);
@@ -34,7 +33,6 @@ public record ClientState(
                 limiter,
                 views,
                 new AsyncPools(time),
-                new QuickPolls(),
-                new LoopDetector());
+                new QuickPolls());
     }
 }

@@ -263,12 +263,8 @@ public final class LockEntry {
         return current != null && current.wasGranted();
     }
 
-    int waiterCount() {
-        return queue == null ? 0 : queue.waiters.size();
-    }
-
     private boolean hasWaiters() {
-        return waiterCount() > 0;
+        return queue != null && !queue.waiters.isEmpty();
     }
 
     private WaitQueue queue() {

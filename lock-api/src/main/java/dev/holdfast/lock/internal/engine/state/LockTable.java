@@ -192,11 +192,6 @@ public final class LockTable {
         return next != null;
     }
 
-    /** Returns how many callers wait for their turn. */
-    public int waiterCount(LockEntry entry) {
-        return mutex.get(entry::waiterCount);
-    }
-
     /** Returns what is known about a lock, for a waiter that never had a turn. */
     public WaitQueue.Status status(LockEntry entry) {
         return mutex.get(entry::status);

@@ -11,7 +11,6 @@ import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.state.HoldFinisher;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.LockTable;
-import dev.holdfast.lock.internal.engine.state.LoopDetector;
 import dev.holdfast.lock.internal.engine.task.AsyncPools;
 import dev.holdfast.lock.internal.engine.task.BackgroundLog;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
@@ -20,7 +19,6 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
-import dev.holdfast.lock.spi.support.PollingBackend;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,7 +38,6 @@ public final class Releaser implements HoldFinisher {
     private final CleanupRetrier cleanup;
     private final DeferredReleases deferred;
     private final PollingGaps gaps;
-    private final LoopDetector loopDetector;
     private final AsyncPools pools;
 
     private final AtomicBoolean loggedRefusal = new AtomicBoolean();
@@ -64,7 +61,6 @@ public final class Releaser implements HoldFinisher {
         this.loop = client.loop();
         this.log = client.log();
         this.pools = client.pools();
-        this.loopDetector = client.loopDetector();
         this.tokens = tokens;
         this.renewer = renewer;
         this.cleanup = cleanup;
@@ -243,9 +239,6 @@ public final class Releaser implements HoldFinisher {
             try {
                 afterRequest(lock, outcome);
                 gaps.recordRelease(lock, time.nanoTime());
-                if (backend instanceof PollingBackend) {
-                    loopDetector.recordRelease(lock.attempt().name(), time.nanoTime());
-                }
                 table.leave(lock);
             } catch (Throwable e) {
                 loop.repair(lock);
