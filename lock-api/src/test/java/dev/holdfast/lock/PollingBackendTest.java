@@ -30,6 +30,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
     private final AtomicInteger responsesToLose = new AtomicInteger();
     private final AtomicInteger takes = new AtomicInteger();
     private final List<Long> takeTimes = new CopyOnWriteArrayList<>();
+    private final AtomicInteger queueTakes = new AtomicInteger();
     private volatile Duration latency = Duration.ZERO;
 
     private LockClient openPolled(Duration interval) {
@@ -68,6 +69,9 @@ class PollingBackendTest extends VirtualTimeTestBase {
         protected OptionalLong take(String name, String owner, Duration lease, Duration timeout) throws Exception {
             takes.incrementAndGet();
             takeTimes.add(time.nanoTime());
+            if (name.endsWith("#queue")) {
+                queueTakes.incrementAndGet();
+            }
             return respond(owner.equals(owners.computeIfAbsent(name, free -> owner)))
                     ? OptionalLong.of(0)
                     : OptionalLong.empty();
@@ -259,6 +263,31 @@ class PollingBackendTest extends VirtualTimeTestBase {
                 assertThat(takes).hasValue(200 + 31);
                 time.sleep(s(3));
                 assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
+            }
+        });
+    }
+
+    /** Other clients can get the queue lock only between two turns. A time slice lasts for about nine calls here. */
+    @Test
+    void aClientThatReusesAPermitDoesNotKeepItsTurnForTheWholeTimeSlice() throws Exception {
+        timed(() -> {
+            latency = ms(4);
+            try (LockClient client = openPolled(ms(100))) {
+                Lease otherPermit = client.acquire(X.permits(2));
+                List<CompletableFuture<Boolean>> callers = new ArrayList<>();
+                for (int i = 0; i < 4; i++) {
+                    callers.add(start(() -> {
+                        for (int call = 0; call < 100; call++) {
+                            client.run(X.permits(2), lease -> time.sleep(ms(6)));
+                        }
+                        return true;
+                    }));
+                }
+                for (CompletableFuture<Boolean> caller : callers) {
+                    join(caller);
+                }
+                otherPermit.close();
+                assertThat(queueTakes).hasValueGreaterThan(100);
             }
         });
     }

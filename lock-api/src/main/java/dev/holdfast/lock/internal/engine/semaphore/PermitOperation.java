@@ -13,6 +13,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -170,7 +171,8 @@ public final class PermitOperation implements Operation {
 
     /** Sends only one request, so that a permit which the client releases meanwhile is not left idle. */
     private State poll() throws InterruptedException {
-        lease = scan.tryNext(null, this::mayRequest);
+        OptionalInt next = scan.pickNext();
+        lease = next.isPresent() ? requestOrSkip(next.getAsInt()) : null;
         if (lease != null) {
             if (hasTurn) {
                 waiters.endTurn();
@@ -185,6 +187,18 @@ public final class PermitOperation implements Operation {
             scan.beginPass(PermitScan.ALL);
         }
         return State.WAIT;
+    }
+
+    private @Nullable Lease requestOrSkip(int permit) throws InterruptedException {
+        if (mayRequest(permit)) {
+            return scan.tryPermit(permit, null);
+        }
+        scan.skip(permit);
+        if (hasTurn) {
+            // An earlier call is taking the permit. Keeping the turn too would hold up clients that have no permit.
+            waiters.endTurn();
+        }
+        return null;
     }
 
     private State watch() throws InterruptedException {

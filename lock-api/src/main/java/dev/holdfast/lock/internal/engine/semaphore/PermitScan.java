@@ -18,9 +18,9 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -122,7 +122,8 @@ final class PermitScan {
                 return null;
             }
             inspectIfLate();
-            Lease lease = tryNext(slice, permit -> true);
+            OptionalInt next = pickNext();
+            Lease lease = next.isPresent() ? tryPermit(next.getAsInt(), slice) : null;
             if (lease != null) {
                 return lease;
             }
@@ -158,19 +159,14 @@ final class PermitScan {
         return !Deadlines.hasPassed(time, limits.waitDeadline() - TIME_TO_QUEUE);
     }
 
-    /** Tries the next permit of the pass, or skips it if the call may not request it. */
-    @Nullable
-    Lease tryNext(@Nullable Slice slice, IntPredicate mayRequest) throws InterruptedException {
+    /** Picks the next permit of the pass, if one is left. */
+    OptionalInt pickNext() {
         BitSet remaining = remaining();
-        if (remaining.isEmpty()) {
-            return null;
-        }
-        int number = hints.pick(remaining::get);
-        if (!mayRequest.test(number)) {
-            tried.set(number);
-            return null;
-        }
-        return tryPermit(number, slice);
+        return remaining.isEmpty() ? OptionalInt.empty() : OptionalInt.of(hints.pick(remaining::get));
+    }
+
+    void skip(int number) {
+        tried.set(number);
     }
 
     @Nullable
