@@ -89,7 +89,9 @@ public interface InterruptChecks {
                 "ten waiters were interrupted, and the servers have %d entries more than before they waited",
                 left);
         a.assertReleases(held);
-        c.assertReleases(c.assertAcquires(ctx.request(x)));
+        // A request that was in flight at the interrupt can arrive after the release, until B undoes it (rule X3).
+        c.assertReleases(c.assertAcquiresWithin(
+                ctx.handoffLimit(), ctx.request(x), "A released it and all waiters of B were interrupted"));
     }
 
     /** A quorum grants a lock before the slowest node has stored it, so the count can still rise after a grant. */
