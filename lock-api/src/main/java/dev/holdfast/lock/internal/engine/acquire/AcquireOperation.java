@@ -403,10 +403,10 @@ public final class AcquireOperation extends Repairable implements Operation {
 
     private State acceptOrReplace(AcquireResult.Granted grant) {
         attempt.recordRequest(grant.confirmedAt());
-        long now = time.nanoTime();
         if (context.backend() instanceof PollingBackend) {
-            context.client().quickPolls().recordGrant(attempt.name(), now);
+            context.client().quickPolls().recordGrant(attempt.name(), time.nanoTime());
         }
+        long now = time.nanoTime();
         LeaseValidity validity =
                 new LeaseValidity(context.backend(), caller.request(), attempt.lease(), grant.confirmedAt(), now);
         if (validity.isValidAt(now)) {

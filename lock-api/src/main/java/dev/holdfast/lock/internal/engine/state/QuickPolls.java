@@ -14,7 +14,7 @@ import java.util.Map;
  *
  * <p>On a crowded lock, quick polls would add load and let new waiters overtake old ones. Each refusal therefore raises a
  * lower bound on the client's pauses for that lock, and the bound falls again while the client does not wait. Each poll
- * has about the same chance, so winners and losers need equally many refusals for a grant, and reach the same bound. The
+ * has about the same chance, so winners and losers get about as many refusals per grant, and tend to similar bounds. The
  * bound must not follow the time spent waiting: that would slow the losers first, and keep them losing.
  *
  * <p>The pauses keep their full length while the client waits for many locks. This class is thread-safe.
