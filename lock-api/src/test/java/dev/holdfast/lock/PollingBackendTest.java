@@ -171,20 +171,20 @@ class PollingBackendTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void quickPollsReturnWithinTenIntervalsAfterALongWait() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"0, 5, 30", "300, 50, 100", "9000, 50, 100", "10000, 5, 10"})
+    void aClientReturnsToACrowdedLockWithFullPauses(int absentMillis, int minPause, int maxPause) throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
-                waitFor(client, s(9));
-                assertThat(waitFor(client, ms(1))).isBetween(ms(30), ms(100));
-                time.sleep(s(1));
-                assertThat(waitFor(client, ms(1))).isLessThan(ms(10));
+                waitFor(client, ms(610));
+                time.sleep(ms(absentMillis));
+                assertThat(waitFor(client, ms(1))).isBetween(ms(minPause), ms(maxPause));
             }
         });
     }
 
     @ParameterizedTest
-    @CsvSource({"0, true", "5, true", "200, false"})
+    @CsvSource({"0, true", "200, false"})
     void aClientThatAlwaysWinsSoonIsSlowedIfItWaitsMostOfTheTime(int idleMillis, boolean slowed) throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {
@@ -196,6 +196,20 @@ class PollingBackendTest extends VirtualTimeTestBase {
                 waitFor(client, ms(150));
                 assertThat(Duration.ofNanos(takeTimes.get(1) - takeTimes.get(0)))
                         .isBetween(ms(slowed ? 20 : 5), ms(slowed ? 100 : 10));
+            }
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 900", "90, 10"})
+    void aLongTurnEarnsNoQuickPolls(int holds, int holdMillis) throws Exception {
+        timed(() -> {
+            try (LockClient client = openPolled(ms(100))) {
+                waitFor(client, s(9));
+                for (int i = 0; i < holds; i++) {
+                    client.run(X, lease -> time.sleep(ms(holdMillis)));
+                }
+                assertThat(waitFor(client, ms(1))).isBetween(ms(50), ms(100));
             }
         });
     }

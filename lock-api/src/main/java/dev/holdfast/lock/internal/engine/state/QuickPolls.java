@@ -17,6 +17,10 @@ import java.util.Map;
  * has about the same chance, so winners and losers get about as many refusals per grant, and tend to similar bounds. The
  * bound must not follow the time spent waiting: that would slow the losers first, and keep them losing.
  *
+ * <p>That bound is gone when a client returns from other work or from a long turn. After a long wait, the lock therefore
+ * counts as crowded for a while, and the time since the client's last wait sets a second bound. A loser that must wait
+ * again at once is spared, for the reason above.
+ *
  * <p>The pauses keep their full length while the client waits for many locks. This class is thread-safe.
  */
 public final class QuickPolls {
@@ -24,6 +28,12 @@ public final class QuickPolls {
     private static final double STEP = 0.01;
     /** Without a wait, the bound falls from the full pause to zero in this time. */
     private static final int INTERVALS_OF_RECOVERY = 10;
+
+    private static final int INTERVALS_OF_A_LONG_WAIT = 5;
+    /** With a shorter time, the clients that have not waited long keep overtaking the one that has. */
+    private static final int INTERVALS_OF_CROWDING = 100;
+    /** A client that has not waited for a crowded lock for this time returns with full pauses. */
+    private static final double INTERVALS_OF_ABSENCE = 1.5;
     /** A later refusal begins a new wait. The time allows for a slow response. */
     private static final long MAX_GAP = Duration.ofSeconds(2).toNanos();
     /** Bounds both the memory and the additional requests. */
@@ -33,13 +43,16 @@ public final class QuickPolls {
      * The client's refusals for one name since its last grant. They can span several calls with short waits.
      *
      * @param recovery the nanoseconds that the bound would need to fall to zero
+     * @param crowdedBound the second bound, which applies while the lock is crowded
      */
-    private record Wait(long startedAt, long forgetAt, long recovery) {}
+    private record Wait(long startedAt, long forgetAt, long recovery, double crowdedBound) {}
+
+    private record EndedWait(long endedAt, long recovery) {}
 
     private final Mutex mutex = new Mutex();
     private final Map<String, Wait> waits = new HashMap<>();
-    /** When the bound reaches zero, for the names that the client no longer waits for. */
-    private final Map<String, Long> recoveredAt = new HashMap<>();
+    private final Map<String, EndedWait> endedWaits = new HashMap<>();
+    private final Map<String, Long> crowdedUntil = new HashMap<>();
 
     /** Records a refusal, and returns the part of the backend's delay that the waiter should pause, in nanoseconds. */
     public long pause(String name, long delay, Duration interval, long now) {
@@ -49,20 +62,36 @@ public final class QuickPolls {
     /** Returns the share of the delay, from 0.1 to 1. */
     private double share(String name, long interval, long now) {
         waits.values().removeIf(wait -> now - wait.forgetAt() >= 0);
-        recoveredAt.values().removeIf(at -> now - at >= 0);
+        crowdedUntil.values().removeIf(until -> now - until >= 0);
         Wait earlier = waits.get(name);
         if (earlier == null && isFull()) {
             return 1;
         }
-        long startedAt = earlier == null ? now : earlier.startedAt();
-        long recovery = earlier == null ? recoveredAt.getOrDefault(name, now) - now : earlier.recovery();
+        Wait wait = earlier == null ? beginWait(name, interval, now) : earlier;
         double fullRecovery = (double) INTERVALS_OF_RECOVERY * interval;
-        long raised = recovery + (long) (STEP * (fullRecovery - recovery));
-        waits.put(name, new Wait(startedAt, now + interval + MAX_GAP, raised));
+        long raised = wait.recovery() + (long) (STEP * (fullRecovery - wait.recovery()));
+        waits.put(name, new Wait(wait.startedAt(), now + interval + MAX_GAP, raised, wait.crowdedBound()));
 
-        double bound = Math.max(0.1, recovery / fullRecovery);
-        double intervals = (double) (now - startedAt) / interval;
+        double intervals = (double) (now - wait.startedAt()) / interval;
+        if (intervals > INTERVALS_OF_A_LONG_WAIT) {
+            crowdedUntil.put(name, now + INTERVALS_OF_CROWDING * interval);
+        }
+        double bound = Math.max(0.1, wait.recovery() / fullRecovery);
+        if (crowdedUntil.containsKey(name)) {
+            bound = Math.max(bound, wait.crowdedBound());
+        }
         return isFull() ? 1 : Math.min(1, Math.max(bound, intervals / 4));
+    }
+
+    private Wait beginWait(String name, long interval, long now) {
+        long fullAbsence = (long) (INTERVALS_OF_ABSENCE * interval);
+        endedWaits.values().removeIf(ended -> now - ended.endedAt() >= Math.max(ended.recovery(), fullAbsence));
+        EndedWait previous = endedWaits.remove(name);
+        if (previous == null) {
+            return new Wait(now, now, 0, 1);
+        }
+        long absence = now - previous.endedAt();
+        return new Wait(now, now, Math.max(0, previous.recovery() - absence), (double) absence / fullAbsence);
     }
 
     private boolean isFull() {
@@ -73,7 +102,7 @@ public final class QuickPolls {
         mutex.run(() -> {
             Wait ended = waits.remove(name);
             if (ended != null && ended.recovery() > 0) {
-                recoveredAt.put(name, now + ended.recovery());
+                endedWaits.put(name, new EndedWait(now, ended.recovery()));
             }
         });
     }
@@ -82,7 +111,7 @@ public final class QuickPolls {
     public void expectLongWait(String name, long now) {
         mutex.run(() -> {
             if (!isFull()) {
-                waits.put(name, new Wait(now - RequestSpec.UNLIMITED, now + MAX_GAP, 0));
+                waits.put(name, new Wait(now - RequestSpec.UNLIMITED, now + MAX_GAP, 0, 1));
             }
         });
     }
