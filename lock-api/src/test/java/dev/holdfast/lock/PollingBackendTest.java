@@ -172,7 +172,7 @@ class PollingBackendTest extends VirtualTimeTestBase {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, 5, 30", "300, 50, 100", "9000, 50, 100", "10000, 5, 10"})
+    @CsvSource({"0, 5, 30", "50, 50, 100", "300, 50, 100", "9000, 50, 100", "10000, 5, 10"})
     void aClientReturnsToACrowdedLockWithFullPauses(int absentMillis, int minPause, int maxPause) throws Exception {
         timed(() -> {
             try (LockClient client = openPolled(ms(100))) {

@@ -32,8 +32,11 @@ public final class QuickPolls {
     private static final int INTERVALS_OF_A_LONG_WAIT = 5;
     /** With a shorter time, the clients that have not waited long keep overtaking the one that has. */
     private static final int INTERVALS_OF_CROWDING = 100;
-    /** A client that has not waited for a crowded lock for this time returns with full pauses. */
-    private static final double INTERVALS_OF_ABSENCE = 1.5;
+    /**
+     * A client that has not waited for a crowded lock for this time returns with full pauses. With a longer time, busy
+     * clients share the lock more evenly, but overtake occasional callers, which then time out more often.
+     */
+    private static final double INTERVALS_OF_ABSENCE = 0.45;
     /** A later refusal begins a new wait. The time allows for a slow response. */
     private static final long MAX_GAP = Duration.ofSeconds(2).toNanos();
     /** Bounds both the memory and the additional requests. */
