@@ -39,7 +39,7 @@ public final class QuickPolls {
     private static final double INTERVALS_OF_ABSENCE = 0.45;
     /** A later refusal begins a new wait. The time allows for a slow response. */
     private static final long MAX_GAP = Duration.ofSeconds(2).toNanos();
-    /** Bounds both the memory and the additional requests. */
+    /** Bounds the number of tracked waits, and so the additional requests. */
     private static final int MAX_NAMES = 32;
 
     /**
