@@ -82,8 +82,10 @@ class RedisReplicaWaitIT {
             admin.replicaof(primary.bridgeAddress(), 6379);
         }
         try (Jedis admin = primary.admin()) {
-            admin.set("written", "");
             Wait.until("the replicas are online", () -> admin.waitReplicas(replicas, 100) == replicas);
+            // A write before the first replica connects has offset 0, at which a client takes a replica for loading.
+            admin.set("written", "");
+            Wait.until("the replicas have the write", () -> admin.waitReplicas(replicas, 100) == replicas);
         }
     }
 
