@@ -106,6 +106,33 @@ class StalledBackendTest {
     }
 
     @Test
+    void leasesThatExpireBeforeARenewalIsDelayedAreATimeout() {
+        Report report = DirectRun.of(
+                new BackendInterceptor() {
+                    @Override
+                    HoldState renew(Held held, Duration lease, long deadline)
+                            throws BackendException, InterruptedException {
+                        sleep(held.client.time, STALL);
+                        return super.renew(held, lease, deadline);
+                    }
+
+                    @Override
+                    AcquireResult acquire(Client client, AcquireAttempt attempt, long deadline)
+                            throws BackendException, InterruptedException {
+                        // The first leases end while the check still acquires the others.
+                        sleep(client.time, Duration.ofMillis(180));
+                        return super.acquire(client, attempt, deadline);
+                    }
+                }.harness(true, true),
+                Catalog.all(Profile.QUICK),
+                "N6_hangingRenewalDelaysNoOther",
+                reports);
+        assertThat(ConsoleSummary.of(report))
+                .contains("Timed out", "before the check delayed a renewal")
+                .doesNotContain("N6 is broken");
+    }
+
+    @Test
     void gateAllowsAReleaseToReachAShortTimeoutOfTheProvider() {
         assertThat(withReleasesUnconfirmedAfter(Duration.ofMillis(300)))
                 .satisfies(report -> assertThat(report.failures())

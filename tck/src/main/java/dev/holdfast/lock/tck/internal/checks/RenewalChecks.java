@@ -300,6 +300,11 @@ public interface RenewalChecks {
             // Renewals that are due within a thirtieth of the lease would share one request, and hang together.
             ctx.sleep(ctx.lease().dividedBy(15));
         }
+        long lostEarly = leases.stream().filter(lease -> !lease.isHeld()).count();
+        if (lostEarly > 1) {
+            throw Violation.timeout(
+                    "%d leases were lost before the check delayed a renewal; a stall may be the cause", lostEarly);
+        }
         // The next renewal hangs until the operation timeout.
         a.delayNextRequestInUse();
         ctx.sleep(ctx.lease().multipliedBy(3).dividedBy(2));
