@@ -1,7 +1,6 @@
 package dev.holdfast.lock.mongodb;
 
 import com.mongodb.MongoCommandException;
-import com.mongodb.MongoException;
 import com.mongodb.ReadConcern;
 import com.mongodb.client.MongoDatabase;
 import dev.holdfast.lock.LockStatus;
@@ -32,7 +31,6 @@ final class LockCollection {
     static final String NAME = "holdfast_locks";
 
     private static final int DUPLICATE_KEY = 11000;
-    private static final Document MAJORITY = Document.parse("{w: 'majority', j: true}");
     private static final Document UNEXPIRED = Document.parse("{$gt: ['$expiresAt', '$$NOW']}");
 
     /** The branches handle the floor document, a repeated acquire (rule P3), a busy lock and a free lock. */
@@ -67,10 +65,12 @@ final class LockCollection {
             Document.parse("{owner: 1, token: 1, remaining: {$subtract: ['$expiresAt', '$$NOW']}}");
 
     private final String namespace;
+    private final DurableWrites writes;
     private final AtomicLong knownFloor = new AtomicLong();
 
-    LockCollection(String namespace) {
+    LockCollection(String namespace, DurableWrites writes) {
         this.namespace = namespace;
+        this.writes = writes;
     }
 
     /**
@@ -128,7 +128,7 @@ final class LockCollection {
 
     /** Frees a lock, and returns false if the owner did not have it. */
     boolean release(MongoDatabase database, String name, String owner) {
-        return write(database, findAndModify(held(name, owner), RELEASE)).isPresent();
+        return writes.send(database, findAndModify(held(name, owner), RELEASE)).get("value") != null;
     }
 
     void raiseFloor(MongoDatabase database, long floor) {
@@ -179,18 +179,9 @@ final class LockCollection {
         return namespace + ":" + name;
     }
 
-    /**
-     * Runs a {@code findAndModify}, and returns the document that it matched. The driver neither retries a plain
-     * command nor applies the client's write concern to it, but it does not check that the concern was met either.
-     */
-    private static Optional<Document> write(MongoDatabase database, Document command) {
-        Document response = database.runCommand(command.append("writeConcern", MAJORITY));
-        if (response.get("writeConcernError") instanceof Document error) {
-            throw new MongoException(
-                    error.getInteger("code", 0),
-                    "a majority of the replica set did not confirm the write: " + error.get("errmsg"));
-        }
-        return Optional.ofNullable(response.get("value", Document.class));
+    /** Runs a {@code findAndModify} durably, and returns the document that it matched. */
+    private Optional<Document> write(MongoDatabase database, Document command) {
+        return Optional.ofNullable(writes.confirm(database, command).get("value", Document.class));
     }
 
     private static Document findAndModify(Document query, Object update) {

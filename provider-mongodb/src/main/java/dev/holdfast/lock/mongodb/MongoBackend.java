@@ -51,8 +51,8 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
                 .withCodecRegistry(MongoClientSettings.getDefaultCodecRegistry())
                 .withReadPreference(ReadPreference.primary())
                 .withReadConcern(ReadConcern.LOCAL);
-        this.locks = new LockCollection(settings.namespace());
         this.probes = new ProbeCache<>(time, probe(), MongoGuarantees::evaluate, this::probeAgain);
+        this.locks = new LockCollection(settings.namespace(), new DurableWrites(client, probes));
     }
 
     /**
@@ -65,8 +65,7 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
         return Backends.open("MongoDB", disconnect, () -> {
             MongoBackend backend = new MongoBackend(client, disconnect, settings, time);
             backend.probes.snapshot().requireUsable();
-            // No probe follows a reconnect, because each write demands its own durability from whichever server gets
-            // it.
+            // No probe follows a reconnect, because DurableWrites checks which kind of server confirmed each write.
             backend.probes.probePeriodically();
             return backend;
         });

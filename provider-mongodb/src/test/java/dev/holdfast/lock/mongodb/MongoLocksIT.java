@@ -196,7 +196,7 @@ class MongoLocksIT {
 
     @Test
     void twoRequestsOfOneOwnerThatBothInsertAreBothGranted() throws Exception {
-        LockCollection locks = new LockCollection("holdfast");
+        LockCollection locks = MongoDurabilityIT.withoutPeriodicProbes(application, database);
         locks.acquire(database, "creates the collection", "owner", Duration.ofMinutes(1));
         Callable<OptionalLong> request = () -> locks.acquire(database, "job", "owner", Duration.ofMinutes(1));
         String failPoint = "{configureFailPoint: 'hangBeforeUpsertPerformsInsert', mode: '%s'}";
