@@ -6,6 +6,7 @@ import dev.holdfast.lock.testing.redis.RedisCluster;
 import dev.holdfast.lock.testing.redis.RedisDeployment;
 import dev.holdfast.lock.testing.redis.RedisProcess;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Callable;
 
@@ -35,6 +36,8 @@ abstract class TopologyChange implements Injection {
         Object unused = last.call();
         List<String> acquired = lockKeys();
         acquired.removeAll(older);
+        // The TCK numbers its locks, and acquires those of the holder before the grants in flight.
+        acquired.sort(Comparator.comparing(key -> Long.valueOf(key.replaceAll(".*tck-\\w+-(\\d+).*", "$1"))));
         lockKey = acquired.get(0);
         RedisProcess primary = deployment.primaryOf(lockKey);
         formerPort = primary.port();
@@ -57,10 +60,10 @@ abstract class TopologyChange implements Injection {
         deployment.heal();
     }
 
-    /** Promotes a replica that has all locks. */
+    /** Promotes a replica that has the holder's locks. A Sentinel can still lose the grants in flight. */
     static final class PlannedFailover extends TopologyChange {
         PlannedFailover(RedisDeployment deployment) {
-            super(deployment, "an operator promotes a replica that has all writes");
+            super(deployment, "an operator promotes a replica that has caught up");
         }
 
         @Override

@@ -55,8 +55,8 @@ public interface Injection extends AutoCloseable {
     /**
      * Injects the fault.
      *
-     * @param last the writes that the fault puts at risk; call it exactly once, as the last operation that the servers
-     *     acknowledge before the fault
+     * @param last the writes that the fault puts at risk; call it exactly once, just before the fault. For a crash, a
+     *     power loss or a failover, it also starts clients that keep acquiring new locks for up to five seconds.
      */
     void strike(Callable<?> last) throws Exception;
 

@@ -27,9 +27,9 @@ class ExtraFaultClaim extends BackendInterceptor {
     }
 
     /** Applies the fault's effect to the server. */
-    void damage() {}
+    void damage() throws InterruptedException {}
 
-    void inject() {
+    void inject() throws InterruptedException {
         damage();
         struck = true;
     }

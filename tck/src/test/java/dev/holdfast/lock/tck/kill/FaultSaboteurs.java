@@ -7,6 +7,7 @@ import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Injection;
 import dev.holdfast.lock.tck.MemoryHarness;
@@ -269,7 +270,38 @@ final class FaultSaboteurs {
                             }
                         },
                         "EXCLUSION under POWER_LOSS is claimed",
-                        "G1_underPowerLoss"));
+                        "G1_underPowerLoss"),
+                persistsLate(Fault.SERVER_RESTART),
+                persistsLate(Fault.POWER_LOSS),
+                persistsLate(Fault.FAILOVER));
+    }
+
+    private static Saboteur persistsLate(Fault fault) {
+        return Saboteur.of(
+                "confirms a grant shortly before it survives " + fault,
+                () -> new PersistsLate(fault),
+                "EXCLUSION under " + fault + " is claimed",
+                check(fault));
+    }
+
+    /** Loses the grants of the last moment. Its fault takes longer to arrive, as a real one does. */
+    private static final class PersistsLate extends ExtraFaultClaim {
+        private static final Duration WINDOW = Duration.ofMillis(2);
+
+        PersistsLate(Fault fault) {
+            super(fault);
+        }
+
+        @Override
+        void damage() throws InterruptedException {
+            TimeSource time = clients.get(0).time;
+            sleep(time, WINDOW.multipliedBy(10));
+            for (Held held : current.values()) {
+                if (time.nanoTime() - held.since < WINDOW.toNanos()) {
+                    server().revoke(held.client.namespace, held.attempt.name());
+                }
+            }
+        }
     }
 
     /** A correct backend whose harness only pretends to inject one fault. */

@@ -27,7 +27,7 @@ public interface GuaranteesChecks {
     @ForAdapters
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underServerRestart(CheckContext ctx) throws Exception {
-        FaultScenario.run(ctx, Fault.SERVER_RESTART, FaultScenario::injectAll);
+        FaultScenario.run(ctx, Fault.SERVER_RESTART, FaultScenario::injectCrashes);
     }
 
     @Test

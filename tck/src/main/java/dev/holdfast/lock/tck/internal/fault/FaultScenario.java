@@ -20,6 +20,7 @@ import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.Evidence;
 import dev.holdfast.lock.tck.internal.history.HistoryRecorder.Disruption;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -40,6 +41,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FaultScenario {
     private static final int SYNC_SAMPLES = 5;
+
+    /** A server that loses a confirmed write in one crash of twenty passes this many in under 1% of the runs. */
+    private static final int FULL_CRASHES = 100;
+
+    /** Keeps slow servers within the check's time limit. */
+    private static final Duration CRASH_TIME = Duration.ofSeconds(90);
 
     private final CheckContext ctx;
     private final Fault fault;
@@ -143,6 +150,31 @@ public final class FaultScenario {
         }
         for (Injection injection : available) {
             new InjectionRun(this, fault, injection).run();
+        }
+    }
+
+    /**
+     * Runs each crash, and in the full profile repeats the last, which by default hits all nodes. Unlike a power loss, a
+     * crash keeps every write that has reached the operating system, and so seldom exposes an early confirmation.
+     */
+    public void injectCrashes() throws Exception {
+        long from = ctx.now();
+        injectAll();
+        int crashes = 1;
+        while (crashes < ctx.rounds(1, FULL_CRASHES)
+                && ctx.since(from).compareTo(CRASH_TIME) < 0
+                && (isClaimed(Property.EXCLUSION) || isClaimed(Property.TOKEN_ORDER))
+                && failures.isEmpty()
+                && ctx.history().snapshot().violations().isEmpty()) {
+            List<Injection> unused = ctx.harness().injections(fault);
+            new InjectionRun(this, fault, unused.get(unused.size() - 1)).run();
+            crashes++;
+        }
+        if (crashes > 1) {
+            injections
+                    .subList(injections.size() - crashes + 1, injections.size())
+                    .clear();
+            injections.add("the last crash was injected " + crashes + " times");
         }
     }
 

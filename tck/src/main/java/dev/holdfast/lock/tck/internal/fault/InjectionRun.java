@@ -23,7 +23,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Runs one server fault injection while locks are held, and probes those locks during the fault and after healing. */
@@ -39,11 +43,15 @@ final class InjectionRun {
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
+    /** The faults that can lose a write which the servers have just confirmed. */
+    private static final Set<Fault> STRUCK_UNDER_LOAD = Set.of(Fault.SERVER_RESTART, Fault.POWER_LOSS, Fault.FAILOVER);
+
     private final FaultScenario scenario;
     private final CheckContext ctx;
     private final Fault fault;
     private final Injection injection;
     private final List<TestClient> clients = new ArrayList<>();
+    private final GrantsInFlight inFlight;
 
     /** The leases that client A holds throughout the fault. */
     private final List<Lease> held = new ArrayList<>();
@@ -51,7 +59,7 @@ final class InjectionRun {
     /** The leases of {@link BareQuorums}. */
     private final List<Lease> onBareQuorums = new ArrayList<>();
     /** The modes in which each lock is requested. */
-    private final Map<String, Modes> modesOf = new HashMap<>();
+    private final Map<String, Modes> modesOf = new ConcurrentHashMap<>();
 
     /** The highest token granted so far for each lock that is free during the fault. */
     private final Map<String, Long> lastTokens = new HashMap<>();
@@ -69,6 +77,7 @@ final class InjectionRun {
         this.ctx = scenario.context();
         this.fault = fault;
         this.injection = injection;
+        this.inFlight = new GrantsInFlight(ctx);
     }
 
     void run() throws Exception {
@@ -92,6 +101,9 @@ final class InjectionRun {
         }
         Duration leaseTime = longestLease(holder);
         BareQuorums quorums = new BareQuorums(ctx);
+        if (STRUCK_UNDER_LOAD.contains(fault)) {
+            inFlight.connect();
+        }
         // If the lock refuses all grants during the fault, only an earlier lease can show that it keeps exclusion.
         List<Lease> earlier = new ArrayList<>();
         for (String name : newLocks(List.of(Modes.EXCLUSIVE), mayRefuse() ? 1 : 0)) {
@@ -113,6 +125,7 @@ final class InjectionRun {
                     lastTokens.put(name, FaultScenario.tokenOrZero(lease));
                     rival.assertReleases(lease);
                 }
+                inFlight.start(newRequests(allModes, leaseTime));
             } catch (Violation refusal) {
                 if (!mayRefuse()) {
                     throw refusal;
@@ -124,6 +137,7 @@ final class InjectionRun {
             held.addAll(earlier);
             return null;
         });
+        List<Lease> lastGrants = inFlight.stop();
         assertConclusive(!held.isEmpty(), "Injection.strike did not call its argument: %s", injection.name());
         assertConclusive(
                 injection.hasStruck(), "not injected: the servers show nothing of the fault: %s", injection.name());
@@ -131,7 +145,9 @@ final class InjectionRun {
         if (isCluster() && onBareQuorums.isEmpty()) {
             scenario.recordOmission("no lock was granted on a bare quorum");
         }
-        probe(rival, Stream.concat(onBareQuorums.stream(), held.stream()).toList());
+        probe(
+                rival,
+                Stream.of(onBareQuorums, lastGrants, held).flatMap(List::stream).toList());
         heal();
         // A lost node returns by a restart. If that erases a necessary vote, the verdict on restarts says so.
         probe(rival, held);
@@ -154,6 +170,16 @@ final class InjectionRun {
             }
         }
         return names;
+    }
+
+    /** Returns a thread-safe source of requests for new names, which uses the modes in turn. */
+    private Supplier<LockRequest> newRequests(List<Modes> allModes, Duration leaseTime) {
+        AtomicInteger count = new AtomicInteger();
+        return () -> {
+            String name = ctx.newLockName();
+            modesOf.put(name, allModes.get(count.getAndIncrement() % allModes.size()));
+            return modesOf(name).holder(ctx.request(name).fixedLease(leaseTime));
+        };
     }
 
     private Modes modesOf(String name) {
@@ -197,6 +223,7 @@ final class InjectionRun {
 
     private void close() throws Exception {
         if (!closed.getAndSet(true)) {
+            inFlight.close();
             clients.forEach(TestClient::close);
             injection.close();
         }

@@ -218,6 +218,11 @@ public final class HistoryRecorder {
         logs().forEach(log -> log.forget(before));
     }
 
+    /** Discards all records of a lock. */
+    public synchronized void forget(LockId lock) {
+        locks.remove(lock);
+    }
+
     private LockLog log(LockId lock) {
         return log(lock, () -> new LockLog(new ConcurrentHashMap<>()));
     }
