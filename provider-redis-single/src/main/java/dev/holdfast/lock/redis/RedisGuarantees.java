@@ -63,6 +63,7 @@ final class RedisGuarantees {
                     "appendonly yes",
                     "appendfsync always",
                     "no-appendfsync-on-rewrite no",
+                    "io-threads 1, from Redis 8.2 and Valkey 9.1 on",
                     "maxmemory-policy noeviction, or maxmemory 0",
                     "no replica that could be promoted",
                     "a disk that honors fsync",
@@ -146,6 +147,10 @@ final class RedisGuarantees {
         } else {
             evaluateFsync(fsync, skipFsyncOnRewrite);
         }
+        if (probe.mayRespondBeforeSync()) {
+            notDurable("the server has I/O threads, which from Redis 8.2 and Valkey 9.1 on can confirm a write before"
+                    + " the AOF has it: " + DATA_LOSS + "; set io-threads 1");
+        }
     }
 
     private void evaluateFsync(@Nullable String fsync, @Nullable String skipFsyncOnRewrite) {
@@ -156,7 +161,9 @@ final class RedisGuarantees {
         }
         boolean configRead = fsync != null && skipFsyncOnRewrite != null;
         if (configRead && probe.aofComplete() && probe.identifiesProcess()) {
-            reasons.add("appendfsync is always: locks and tokens survive a restart");
+            if (!probe.mayRespondBeforeSync()) {
+                reasons.add("appendfsync is always: locks and tokens survive a restart");
+            }
             return;
         }
         String gap = configRead

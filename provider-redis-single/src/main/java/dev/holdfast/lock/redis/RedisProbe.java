@@ -9,6 +9,7 @@ import dev.holdfast.lock.redis.client.RedisTopology;
 import dev.holdfast.lock.redis.client.ServerInfo;
 import dev.holdfast.lock.spi.BackendException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -37,7 +38,7 @@ record RedisProbe(
         boolean subscribeDenied) {
     private static final int MIN_MAJOR_VERSION = 6;
     private static final List<String> CONFIG_PARAMETERS =
-            List.of("appendfsync", "no-appendfsync-on-rewrite", "maxmemory", "maxmemory-policy");
+            List.of("appendfsync", "no-appendfsync-on-rewrite", "io-threads", "maxmemory", "maxmemory-policy");
 
     private static final RedisScript PROBE = new RedisScript(RedisProbe.class, "probe", 1, "server");
 
@@ -170,7 +171,7 @@ record RedisProbe(
                     + "; use the address of its primary, or redis-sentinel://HOSTS?master=NAME if Sentinels manage it");
         }
         String version = server.info().get("redis_version");
-        if (version != null && majorVersion(version) < MIN_MAJOR_VERSION) {
+        if (version != null && isBefore(version, MIN_MAJOR_VERSION, 0)) {
             problems.add(
                     "the server is Redis " + version + "; this provider needs " + MIN_MAJOR_VERSION + ".0 or newer");
         }
@@ -184,9 +185,12 @@ record RedisProbe(
         return server.info().getOrDefault("redis_mode", server.info().getOrDefault("server_mode", "mode unknown"));
     }
 
-    private static int majorVersion(String version) {
-        String digits = version.split("\\.", 2)[0];
-        return digits.matches("\\d{1,4}") ? Integer.parseInt(digits) : 0;
+    /** Compares versions. A part that is missing or is no number counts as 0. */
+    private static boolean isBefore(String version, int major, int minor) {
+        int[] parts = Arrays.stream(version.split("\\.", -1))
+                .mapToInt(part -> part.matches("\\d{1,4}") ? Integer.parseInt(part) : 0)
+                .toArray();
+        return Arrays.compare(Arrays.copyOf(parts, 2), new int[] {major, minor}) < 0;
     }
 
     /** Returns an INFO field, or null if the server did not report it. */
@@ -217,6 +221,20 @@ record RedisProbe(
         String valkey = info("valkey_version");
         return (valkey == null ? "Redis " + info("redis_version") : "Valkey " + valkey) + ", " + mode(server)
                 + ", role " + server.info().getOrDefault("role", "unknown");
+    }
+
+    /**
+     * Returns whether the server has I/O threads that can send a response before the AOF has the write, even with
+     * {@code appendfsync always}. That happens from Redis 8.2 and Valkey 9.1 on; an unknown version counts too.
+     */
+    boolean mayRespondBeforeSync() {
+        // Valkey sets io_threads_active only under load, but always reports the active time of each thread.
+        boolean threads = !server.config().getOrDefault("io-threads", "1").equals("1")
+                || differs("io_threads_active", "0")
+                || info("used_active_time_io_thread_1") != null;
+        String valkey = info("valkey_version");
+        String redis = info("redis_version");
+        return threads && (valkey != null ? !isBefore(valkey, 9, 1) : (redis == null || !isBefore(redis, 8, 2)));
     }
 
     boolean hasReplicas() {

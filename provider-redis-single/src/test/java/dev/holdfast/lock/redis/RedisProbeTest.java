@@ -20,6 +20,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -134,6 +135,69 @@ class RedisProbeTest {
         assertLowered("set no-appendfsync-on-rewrite no");
         LockGuarantees g = observed().effective();
         assertThat(g.exclusion()).contains(Fault.SERVER_RESTART).doesNotContain(Fault.POWER_LOSS);
+    }
+
+    /** Valkey reports the Redis version 7.2.4 besides its own. */
+    @ParameterizedTest
+    @CsvSource({
+        "7.4.2, , true",
+        "8.0.6, , true",
+        "8.2.0, , false",
+        "8.10.1, , false",
+        "10.0.0, , false",
+        "7.2.4, 8.1.1, true",
+        "7.2.4, 9.0.3, true",
+        "7.2.4, 9.1.0, false",
+        "7.2.4, 10.0.0, false"
+    })
+    void ioThreadsAreDurableOnlyOnOlderVersions(String redis, @Nullable String valkey, boolean durable) {
+        info.put("redis_version", redis);
+        if (valkey != null) {
+            info.put("valkey_version", valkey);
+        }
+        config.put("io-threads", "1");
+        assertThat(observed().effective().safety()).isEqualTo(Safety.CORRECTNESS);
+        config.put("io-threads", "4");
+        if (durable) {
+            assertThat(observed().effective().safety()).isEqualTo(Safety.CORRECTNESS);
+        } else {
+            assertLowered("set io-threads 1");
+            assertNotDurable();
+            assertThat(observed().reasons()).noneMatch(r -> r.contains("survive a restart"));
+        }
+    }
+
+    /** The second row is an idle Valkey, whose threads are not active. */
+    @ParameterizedTest
+    @CsvSource({
+        "redis_version, 8.2.0, io_threads_active, 1",
+        "valkey_version, 9.1.0, used_active_time_io_thread_1, 0.000000"
+    })
+    void ioThreadsInInfoOverrideTheAssumption(String product, String version, String field, String value) {
+        config.clear();
+        assume.add(Assumption.APPENDFSYNC_ALWAYS);
+        info.putAll(Map.of(product, version, "io_threads_active", "0"));
+        assertThat(observed().effective().safety()).isEqualTo(Safety.CORRECTNESS);
+        info.put(field, value);
+        assertLowered("set io-threads 1");
+        assertNotDurable();
+    }
+
+    @Test
+    void ioThreadsOfAnUnknownVersionOverrideTheAssumption() {
+        info.clear();
+        assume.addAll(EnumSet.allOf(Assumption.class));
+        config.put("io-threads", "4");
+        assertLowered("set io-threads 1");
+        assertNotDurable();
+    }
+
+    @Test
+    void aServerThatLacksTwoSettingsIsToldBoth() {
+        info.put("redis_version", "8.2.0");
+        config.putAll(Map.of("appendfsync", "everysec", "io-threads", "4"));
+        assertLowered("set appendfsync always");
+        assertLowered("set io-threads 1");
     }
 
     @Test
