@@ -55,6 +55,7 @@ public final class MySqlGuarantees {
             .needs(
                     "fencing=counter",
                     "innodb_flush_log_at_trx_commit 1",
+                    "innodb_flush_log_at_trx_commit 3 instead, if MariaDB has a binary log and recovers as a replica",
                     "sync_binlog 1, or no binary log",
                     "no replication to or from the server",
                     "a disk that keeps acknowledged writes")
@@ -269,13 +270,20 @@ public final class MySqlGuarantees {
     private void checkDurability() {
         String flush = probe.variable("innodb_flush_log_at_trx_commit");
         String setting = "innodb_flush_log_at_trx_commit is " + flush;
-        String remedy = "; set innodb_flush_log_at_trx_commit 1";
+        Optional<String> replicaRecovery = probe.replicaRecovery().filter(unused -> probe.isOn("log_bin"));
+        String remedy = "; set innodb_flush_log_at_trx_commit " + (replicaRecovery.isPresent() ? 3 : 1);
         if (flush.equals("2")) {
             notSynced(setting, "a power loss can lose the latest " + stored + remedy);
         } else if (!flush.equals("1") && !flush.equals("3")) { // MariaDB's 3 syncs even more often than 1
             mayLoseTokens = true;
             losesCommits(Fault.SERVER_RESTART, Fault.POWER_LOSS);
             reasons.add(setting + ": a server crash can lose the latest " + stored + remedy);
+        } else if (flush.equals("1") && replicaRecovery.isPresent()) {
+            // With 1, InnoDB writes only the prepared transaction before the response, and leaves the commit to the
+            // binary log. With 2 and 3, it writes the commit too.
+            mayLoseTokens = true;
+            losesCommits(Fault.SERVER_RESTART, Fault.POWER_LOSS);
+            reasons.add(replicaRecovery.get() + ": after a crash, recovery rolls back the latest " + stored + remedy);
         } else if (probe.isOn("log_bin") && !probe.variable("sync_binlog").equals("1")) {
             notSynced(
                     "sync_binlog is " + probe.variable("sync_binlog"),

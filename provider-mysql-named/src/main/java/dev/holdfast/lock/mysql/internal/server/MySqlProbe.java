@@ -36,7 +36,11 @@ public record MySqlProbe(
             + "'rpl_semi_sync_source_timeout','rpl_semi_sync_source_wait_no_replica','rpl_semi_sync_source_wait_point',"
             + "'rpl_semi_sync_master_enabled','rpl_semi_sync_source_enabled','group_replication_group_name',"
             + "'group_replication_single_primary_mode','wsrep_on','wsrep_provider','ndb_connectstring',"
-            + "'server_id','hostname','port','datadir')";
+            + "'rpl_semi_sync_slave_enabled','server_id','hostname','port','datadir')";
+
+    /** The supported versions of MariaDB that may lack the fix for MDEV-33465. */
+    private static final String BEFORE_ROLE_OPTION =
+            "(10\\.11\\.[0-8]|11\\.[0-3]\\.\\d+|11\\.4\\.[0-2]|11\\.5\\.[01])-.*";
 
     /** Probes the session's server. Only the replication state needs privileges. */
     public static MySqlProbe read(SqlSession session, MySqlSettings settings) throws SQLException {
@@ -129,6 +133,19 @@ public record MySqlProbe(
         return !Set.of("", "OFF", "0").contains(variable("read_only"))
                 || isOn("super_read_only")
                 || isOn("innodb_read_only");
+    }
+
+    /**
+     * Returns the setting with which MariaDB recovers from a crash as a replica, if any. Such a recovery rolls back the
+     * commits that only the binary log has recorded, because it expects to receive them again from a source.
+     */
+    Optional<String> replicaRecovery() {
+        if (replication.replicaRole()) {
+            return Optional.of("init-rpl-role is SLAVE");
+        }
+        return isOn("rpl_semi_sync_slave_enabled") && variable("version").matches(BEFORE_ROLE_OPTION)
+                ? Optional.of("rpl_semi_sync_slave_enabled is ON in a version with MDEV-33465")
+                : Optional.empty();
     }
 
     boolean isAurora() {

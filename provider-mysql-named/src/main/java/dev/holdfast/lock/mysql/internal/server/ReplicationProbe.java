@@ -16,8 +16,10 @@ import java.util.stream.Stream;
  *     restarted needs no new configuration, but its promotion stops replication
  * @param hadReplica whether a replica is known to have connected since the server started
  * @param copied whether a backup tool has run since the server started, or another program reads the binary log
+ * @param replicaRole whether MariaDB was started with {@code init-rpl-role=SLAVE}
  */
-record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boolean hadReplica, boolean copied) {
+record ReplicationProbe(
+        Upstream upstream, int replicas, boolean wasReplica, boolean hadReplica, boolean copied, boolean replicaRole) {
     static final int UNKNOWN = -1;
 
     /** SHOW RELAYLOG EVENTS needs a channel name, so the server has a named channel. */
@@ -51,18 +53,24 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
         // The second counter exists in Percona Server.
         boolean copied = readers > Math.max(0, replicas)
                 || hasStatus(session, "'Com_lock_instance','Com_lock_tables_for_backup'");
-        return new ReplicationProbe(readUpstream(session, oldNames), replicas, wasReplica, hadReplica, copied);
+        return new ReplicationProbe(readUpstream(session, oldNames), replicas, wasReplica, hadReplica, copied, false);
     }
 
     /** MariaDB counts replicas in status variables, so only a stopped replication source needs a privilege. */
     static ReplicationProbe readMariaDb(SqlSession session) throws SQLException {
         Map<String, Long> status = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        boolean replicaRole = false;
         try (ResultSet rows = session.statement()
                 .executeQuery(
-                        "SHOW GLOBAL STATUS WHERE Variable_name IN ('Slaves_connected','Slave_connections',"
+                        "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_status','Slaves_connected','Slave_connections',"
                                 + "'Slaves_running','Com_change_master','Com_stop_slave','Com_stop_all_slaves','Com_backup')")) {
             while (rows.next()) {
-                status.put(rows.getString(1), rows.getLong(2));
+                if (rows.getString(1).equalsIgnoreCase("Rpl_status")) {
+                    // Replication moves the status among these three. Without the role, it stays AUTH_MASTER.
+                    replicaRole = String.valueOf(rows.getString(2)).matches("IDLE_SLAVE|ACTIVE_SLAVE|LOST_SOLDIER");
+                } else {
+                    status.put(rows.getString(1), rows.getLong(2));
+                }
             }
         }
         Upstream upstream = Upstream.RUNNING;
@@ -76,7 +84,8 @@ record ReplicationProbe(Upstream upstream, int replicas, boolean wasReplica, boo
                 Stream.of("Com_change_master", "Com_stop_slave", "Com_stop_all_slaves")
                         .anyMatch(name -> status.getOrDefault(name, 0L) > 0),
                 status.getOrDefault("Slave_connections", 0L) > 0,
-                status.getOrDefault("Com_backup", 0L) > 0);
+                status.getOrDefault("Com_backup", 0L) > 0,
+                replicaRole);
     }
 
     /**

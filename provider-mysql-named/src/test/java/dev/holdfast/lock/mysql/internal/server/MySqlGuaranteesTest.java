@@ -48,7 +48,7 @@ class MySqlGuaranteesTest {
         return new MySqlProbe(
                 variables,
                 "locks",
-                new ReplicationProbe(upstream, replicas, false, false, false),
+                new ReplicationProbe(upstream, replicas, false, false, false, false),
                 new SemiSync(true, true, 0),
                 JdbcRouting.SINGLE_HOST);
     }
@@ -75,6 +75,67 @@ class MySqlGuaranteesTest {
                 .contains(Fault.SERVER_RESTART);
         assertThat(observed.reasons()).anyMatch(reason -> reason.contains("set sync_binlog 1"));
         assertThat(safety(probe("sync_binlog", "0", "log_bin", "OFF"), "")).isEqualTo(Safety.CORRECTNESS);
+    }
+
+    /** Returns the probe of a MariaDB server that was started with {@code init-rpl-role=SLAVE}. */
+    private static MySqlProbe withReplicaRole(String... overrides) {
+        Map<String, String> variables = new TreeMap<>(probe(overrides).variables());
+        variables.put("version", "10.11.18-MariaDB-log");
+        return new MySqlProbe(
+                variables,
+                "locks",
+                new ReplicationProbe(Upstream.NONE, 0, false, false, false, true),
+                SemiSync.UNKNOWN,
+                JdbcRouting.SINGLE_HOST);
+    }
+
+    private static void assertRecoveryLosesCommits(MySqlProbe probe, String cause) {
+        for (String query : List.of("", "?lease-table=true", "?lease-table=true&assume=durable-storage")) {
+            MySqlGuarantees.Assessment assessment = MySqlGuarantees.assess(probe, NO_HISTORY, settings(query));
+            LockGuarantees offered = assessment.observed().effective();
+            assertThat(offered.exclusion()).doesNotContain(Fault.SERVER_RESTART, Fault.POWER_LOSS);
+            assertThat(offered.tokenOrder()).doesNotContain(Fault.SERVER_RESTART, Fault.POWER_LOSS);
+            assertThat(assessment.mayLoseTokens()).isTrue();
+            assertThat(assessment.observed().reasons())
+                    .anyMatch(reason -> reason.contains(cause) && reason.endsWith("innodb_flush_log_at_trx_commit 3"));
+        }
+    }
+
+    @Test
+    void replicaRoleLosesCommitsThatOnlyTheBinaryLogHas() {
+        String flush = "innodb_flush_log_at_trx_commit";
+        assertRecoveryLosesCommits(withReplicaRole(), "init-rpl-role is SLAVE");
+        assertRecoveryLosesCommits(withReplicaRole("sync_binlog", "0"), "init-rpl-role is SLAVE");
+        assertRecoveryLosesCommits(withReplicaRole(flush, "0"), flush + " is 0");
+        assertThat(safety(withReplicaRole(flush, "3"), "")).isEqualTo(Safety.CORRECTNESS);
+        assertThat(safety(withReplicaRole("log_bin", "OFF"), "")).isEqualTo(Safety.CORRECTNESS);
+        assertThat(evaluate(withReplicaRole(flush, "2"), "").effective().tokenOrder())
+                .contains(Fault.SERVER_RESTART)
+                .doesNotContain(Fault.POWER_LOSS);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "10.11.8-MariaDB-log, true",
+        "10.11.9-MariaDB-log, false",
+        "10.11.18-MariaDB-log, false",
+        "11.3.2-MariaDB, true",
+        "11.4.2-MariaDB-ubu2404-log, true",
+        "11.4.3-MariaDB, false",
+        "11.4.10-MariaDB, false",
+        "11.5.1-MariaDB, true",
+        "11.8.2-MariaDB, false",
+        "8.0.36, false"
+    })
+    void semisynchronousReplicaSettingActsAsTheRoleOnOlderMariaDb(String version, boolean affected) {
+        String setting = "rpl_semi_sync_slave_enabled";
+        assertThat(safety(probe("version", version, setting, "OFF"), "")).isEqualTo(Safety.CORRECTNESS);
+        MySqlProbe probe = probe("version", version, setting, "ON");
+        if (affected) {
+            assertRecoveryLosesCommits(probe, setting + " is ON");
+        } else {
+            assertThat(safety(probe, "")).isEqualTo(Safety.CORRECTNESS);
+        }
     }
 
     /** Clients that are already open see this when their server is reconfigured. */
