@@ -2,10 +2,13 @@ package dev.holdfast.lock.jdbc;
 
 import dev.holdfast.lock.LockConfigurationException;
 import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import java.util.WeakHashMap;
 import javax.sql.DataSource;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.support.SQLExceptionSubclassTranslator;
@@ -17,6 +20,10 @@ final class FenceTable {
 
     /** The SQL states of PostgreSQL, of MySQL and H2, and two more of H2. */
     private static final Set<String> MISSING_TABLE = Set.of("42P01", "42S02", "42S03", "42S04");
+
+    private static final System.Logger LOG = System.getLogger(FenceTable.class.getPackageName());
+    private static final Set<DataSource> WARNED =
+            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
     private FenceTable() {}
 
@@ -53,16 +60,34 @@ final class FenceTable {
         try {
             AutoCommit.run(source, connection -> {
                 var unused = upsert(connection);
-                if (exists(connection)) {
-                    return;
+                if (!exists(connection)) {
+                    if (!create) {
+                        throw missing();
+                    }
+                    create(connection);
                 }
-                if (!create) {
-                    throw missing();
+                if (isGalera(connection) && WARNED.add(source)) {
+                    LOG.log(
+                            System.Logger.Level.WARNING,
+                            "The database of holdfast_fence is a Galera node. The fence does not work across nodes, so holders that use different nodes can lose updates. Send the fenced transactions of all instances to one node");
                 }
-                create(connection);
             });
         } catch (SQLException e) {
             throw translate("Preparing the table holdfast_fence", e);
+        }
+    }
+
+    /** Needs no privilege. The result only decides a warning, so a proxy that refuses the query is no error. */
+    private static boolean isGalera(Connection connection) throws SQLException {
+        if (!connection.getMetaData().getDatabaseProductName().matches("MySQL|MariaDB")) {
+            return false;
+        }
+        try (Statement statement = connection.createStatement();
+                ResultSet size = statement.executeQuery("SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'")) {
+            return size.next() && size.getLong(2) > 0;
+        } catch (SQLException e) {
+            LOG.log(System.Logger.Level.DEBUG, "Checking whether the database is a Galera node failed", e);
+            return false;
         }
     }
 

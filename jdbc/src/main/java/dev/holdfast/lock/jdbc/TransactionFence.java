@@ -48,6 +48,9 @@ import org.springframework.dao.DataAccessException;
  *   <li><b>Claim before the first read.</b> The fence does not refresh a snapshot or a cache from before the claim, and
  *       does not check reads from a replica.
  *   <li><b>Commit through the fence.</b> It does not cover other commits, auto-commit writes or other resources.
+ *   <li><b>On Galera, send the claims and fenced transactions of all instances to one node.</b> The fence's row lock
+ *       exists only on its own node, so holders on different nodes can both commit. The same applies to any other
+ *       database with several writable nodes.
  * </ul>
  *
  * <p>A holder writes its owner ID, the claim, into the lock's row of {@code holdfast_fence} before it reads anything. Each of its
@@ -130,15 +133,16 @@ public final class TransactionFence implements AutoCloseable {
         return fence;
     }
 
-    /** Creates the table {@code holdfast_fence} unless it exists. */
+    /** Creates the table {@code holdfast_fence} unless it exists, and warns like {@link #requireTable}. */
     public static void createTable(DataSource source) {
         FenceTable.prepare(source, true);
     }
 
     /**
-     * Checks that the database is supported and has the table {@code holdfast_fence}.
+     * Checks that the database is supported and has the table {@code holdfast_fence}. Logs one warning for each data
+     * source that leads to a Galera node.
      *
-     * @throws LockConfigurationException if it does not; the message for a missing table includes the DDL
+     * @throws LockConfigurationException if the check fails; the message for a missing table includes the DDL
      */
     public static void requireTable(DataSource source) {
         FenceTable.prepare(source, false);

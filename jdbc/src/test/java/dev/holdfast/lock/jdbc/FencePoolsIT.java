@@ -12,6 +12,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.JdbcPool;
+import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.SqlServers;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -107,8 +108,11 @@ class FencePoolsIT {
             try (JdbcPool.Open pool = kind.open(url, "least", PASSWORD);
                     LockClient a = client();
                     LockClient b = client()) {
-                TransactionFence.createTable(pool.source());
-                TransactionFence.requireTable(pool.source());
+                try (LoggedWarnings warnings = new LoggedWarnings(TransactionFence.class)) {
+                    TransactionFence.createTable(pool.source());
+                    TransactionFence.requireTable(pool.source());
+                    assertThat(warnings.messages()).isEmpty();
+                }
                 try (TransactionFence first = TransactionFence.claim(a, a.acquire(lock), pool.source(), WAIT);
                         Connection transaction = pool.source().getConnection()) {
                     sell(transaction, 1);
