@@ -45,6 +45,8 @@ record EtcdGuarantees(
     private static final EtcdVersion DURABILITY_FIX = new EtcdVersion(3, 5, 5);
     /** Fixes "leases wrongly revoked by the leader". */
     private static final EtcdVersion LEASE_REVOCATION_FIX = new EtcdVersion(3, 5, 13);
+    /** Fixes "Revision decreasing after panic during compaction". */
+    private static final EtcdVersion REVISION_FIX = new EtcdVersion(3, 5, 14);
 
     private static final Fault[] MEMBER_FAULTS = {Fault.NODE_LOSS, Fault.NODE_PARTITION};
     private static final Fault[] SURVIVED_FAULTS = {
@@ -79,7 +81,7 @@ record EtcdGuarantees(
             .sharedLocks(true)
             .toleratedNodeLosses("a minority")
             .needs(
-                    "etcd " + LEASE_REVOCATION_FIX + " or newer",
+                    "etcd " + REVISION_FIX + " or newer",
                     "3 or more members, to tolerate the loss of one",
                     "lock-delay=true, the default",
                     "no --unsafe-no-fsync, which clients cannot detect",
@@ -167,6 +169,9 @@ record EtcdGuarantees(
             claims.without(Property.EXCLUSION, Fault.SERVER_RESTART, Fault.POWER_LOSS);
             claims.without(Property.TOKEN_ORDER, Fault.SERVER_RESTART, Fault.POWER_LOSS);
             reasons.add("before " + DURABILITY_FIX + " a member can lose confirmed writes in a crash; upgrade etcd");
+        } else if (hasMemberOlderThan(REVISION_FIX)) {
+            reasons.add(Observed.ASSUMED + "no member crashes during a compaction, which before " + REVISION_FIX
+                    + " can lower its revision and so the tokens; upgrade etcd");
         }
     }
 

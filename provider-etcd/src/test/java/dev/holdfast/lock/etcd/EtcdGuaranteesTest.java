@@ -85,6 +85,15 @@ class EtcdGuaranteesTest {
     }
 
     @Test
+    void versionsThatCanLowerTheirRevisionStateAnAssumption() {
+        assertThat(observed(3, 3, "3.5.16", "3.5.13").assumptions())
+                .singleElement()
+                .asString()
+                .contains("compaction", "3.5.14");
+        assertThat(observed(3, 3, "3.5.14").assumptions()).isEmpty();
+    }
+
+    @Test
     void singleMemberToleratesNoLoss() {
         LockGuarantees one = observed(1, 1, "3.5.16").effective();
         assertThat(one.toleratedNodeLosses()).isEqualTo("0 of 1");

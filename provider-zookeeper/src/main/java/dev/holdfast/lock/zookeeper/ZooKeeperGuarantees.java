@@ -47,7 +47,10 @@ final class ZooKeeperGuarantees {
             .fairness(Fairness.FIFO)
             .waiting(Waiting.NOTIFIED)
             .toleratedNodeLosses("a minority")
-            .needs("at least 3 voting servers, a majority of them in the URI", "forceSync=yes (the default)")
+            .needs(
+                    "at least 3 voting servers, a majority of them in the URI",
+                    "forceSync=yes (the default)",
+                    "ZooKeeper 3.8.5 or newer, except 3.9.0, 3.9.1 and 3.9.3")
             .build();
 
     private ZooKeeperGuarantees() {}

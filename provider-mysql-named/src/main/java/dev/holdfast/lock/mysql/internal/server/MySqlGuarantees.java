@@ -233,6 +233,7 @@ public final class MySqlGuarantees {
                 + " restarts as a whole can lack the latest ones");
         reasons.add(Observed.ASSUMED + "the nodes' clocks agree: a node that is ahead ends leases early");
         reasons.add(Observed.ASSUMED + "no minority is made writable, as by pc.bootstrap or pc.ignore_sb");
+        reasons.add(Observed.ASSUMED + "no replication filter omits the lease tables, as binlog-do-db can");
         checkSingleWriter();
         return new Assessment(Observed.of(claims, reasons), true, Optional.empty());
     }

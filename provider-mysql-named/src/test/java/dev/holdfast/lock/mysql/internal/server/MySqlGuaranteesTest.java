@@ -290,6 +290,8 @@ class MySqlGuaranteesTest {
         MySqlSettings table = settings("?lease-table=true");
         MySqlProbe galera = probe("wsrep_on", "ON", "wsrep_provider", "libgalera_smm.so");
         assertThat(MySqlGuarantees.problems(galera, table)).isEmpty();
+        assertThat(evaluate(galera, "?lease-table=true").assumptions())
+                .anyMatch(line -> line.contains("replication filter"));
         assertThat(MySqlGuarantees.problems(galera, settings("")))
                 .singleElement()
                 .asString()
