@@ -170,8 +170,8 @@ record EtcdGuarantees(
             claims.without(Property.TOKEN_ORDER, Fault.SERVER_RESTART, Fault.POWER_LOSS);
             reasons.add("before " + DURABILITY_FIX + " a member can lose confirmed writes in a crash; upgrade etcd");
         } else if (hasMemberOlderThan(REVISION_FIX)) {
-            reasons.add(Observed.ASSUMED + "no member crashes during a compaction, which before " + REVISION_FIX
-                    + " can lower its revision and so the tokens; upgrade etcd");
+            claims.without(Property.TOKEN_ORDER, Fault.SERVER_RESTART, Fault.POWER_LOSS);
+            reasons.add("before " + REVISION_FIX + " a crash during a compaction can lower the tokens; upgrade etcd");
         }
     }
 

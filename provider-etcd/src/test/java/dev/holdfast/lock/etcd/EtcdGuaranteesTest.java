@@ -74,7 +74,7 @@ class EtcdGuaranteesTest {
 
     @Test
     void threeMembersProvideTheDeclaredGuarantees() {
-        LockGuarantees three = observed(3, 3, "3.5.16", "3.6.1", "3.5.13").effective();
+        LockGuarantees three = observed(3, 3, "3.5.16", "3.6.1", "3.5.14").effective();
         assertThat(three)
                 .isEqualTo(EtcdGuarantees.DECLARED.toBuilder()
                         .needs()
@@ -82,15 +82,6 @@ class EtcdGuaranteesTest {
                         .build());
         assertThat(three.safety()).isEqualTo(Safety.CORRECTNESS);
         assertThat(observed(5, 0, "3.5.16").effective().toleratedNodeLosses()).isEqualTo("2 of 5");
-    }
-
-    @Test
-    void versionsThatCanLowerTheirRevisionStateAnAssumption() {
-        assertThat(observed(3, 3, "3.5.16", "3.5.13").assumptions())
-                .singleElement()
-                .asString()
-                .contains("compaction", "3.5.14");
-        assertThat(observed(3, 3, "3.5.14").assumptions()).isEmpty();
     }
 
     @Test
@@ -120,7 +111,11 @@ class EtcdGuaranteesTest {
         LockGuarantees leaders = observed(3, 3, "3.5.16", "3.5.12").effective();
         assertThat(leaders.survives(Property.EXCLUSION, Fault.NODE_LOSS)).isFalse();
         assertThat(leaders.survives(Property.TOKEN_ORDER, Fault.NODE_LOSS)).isTrue();
-        assertThat(leaders.safety()).isEqualTo(Safety.CORRECTNESS);
+        LockGuarantees revisions = observed(3, 3, "3.5.16", "3.5.13").effective();
+        assertThat(revisions.survives(Property.EXCLUSION, Fault.SERVER_RESTART)).isTrue();
+        assertThat(revisions.survives(Property.TOKEN_ORDER, Fault.SERVER_RESTART))
+                .isFalse();
+        assertThat(revisions.safety()).isEqualTo(Safety.EFFICIENCY);
         LockGuarantees disks = observed(3, 3, "3.5.4").effective();
         assertThat(disks.survives(Property.TOKEN_ORDER, Fault.POWER_LOSS)).isFalse();
         assertThat(disks.safety()).isEqualTo(Safety.EFFICIENCY);
