@@ -80,6 +80,7 @@ final class RedisGuarantees {
     private final LockGuarantees.Builder claims = DECLARED.toBuilder().needs();
     private final List<String> reasons = new ArrayList<>();
     private final List<String> warnings = new ArrayList<>();
+    private boolean durable = true;
 
     /**
      * Evaluates a probe.
@@ -148,8 +149,10 @@ final class RedisGuarantees {
             evaluateFsync(fsync, skipFsyncOnRewrite);
         }
         if (probe.mayRespondBeforeSync()) {
-            notDurable("the server has I/O threads, which from Redis 8.2 and Valkey 9.1 on can confirm a write before"
-                    + " the AOF has it: " + DATA_LOSS + "; set io-threads 1");
+            // The ShedLock adapter reads the first words as the sign that a restart keeps all but the latest locks.
+            notDurable((durable ? "the AOF is synced, but " : "")
+                    + "I/O threads can confirm a write before the AOF has it, from Redis 8.2 and Valkey 9.1 on: a crash"
+                    + " can lose the latest locks and tokens; set io-threads 1");
         }
     }
 
@@ -178,6 +181,7 @@ final class RedisGuarantees {
     }
 
     private void notDurable(String reason) {
+        durable = false;
         claims.without(Property.EXCLUSION, Fault.SERVER_RESTART, Fault.POWER_LOSS)
                 .without(Property.TOKEN_ORDER, Fault.SERVER_RESTART, Fault.POWER_LOSS);
         reasons.add(reason);
