@@ -1,6 +1,7 @@
 package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertAll;
 
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockClient;
@@ -16,6 +17,8 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.provider.jdbc.JdbcLockProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
@@ -23,17 +26,19 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Runs three instances with the adapter beside three with ShedLock's own provider. The adapter must run each job once, so
- * it cannot do worse than ShedLock, whose results are printed.
+ * Runs three instances with the adapter beside three with ShedLock's own provider, and jobs with each of three values of
+ * {@code lockAtLeastFor}. The adapter must run each job once, so it cannot do worse than ShedLock, whose results are
+ * printed.
  */
 @Tag("full")
 @Timeout(300)
 class ShedLockTickIT {
-    private static final Duration AT_LEAST = Duration.ofSeconds(30);
+    private static final List<Integer> AT_LEAST_SECONDS = List.of(0, 5, 30);
 
-    private final List<Tick.Instance> adapters = new ArrayList<>();
-    private final List<Tick.Instance> originals = new ArrayList<>();
+    private final List<LockProvider> adapters = new ArrayList<>();
+    private final List<LockProvider> originals = new ArrayList<>();
     private final List<AutoCloseable> clients = new ArrayList<>();
+    private final List<Tick> adaptedTicks = new ArrayList<>();
 
     @ParameterizedTest
     @ValueSource(strings = {"mysql-lease-table", "postgresql"})
@@ -47,9 +52,10 @@ class ShedLockTickIT {
                     : "jdbc:mysql://" + host + "/locks?user=root&password=test&allowPublicKeyRetrieval=true";
             try {
                 startInstances(Tick.stableUri(servers), url);
-                // The clients have not opened all their connections yet.
+                // The clients have not opened all their connections yet. This fault delays only some instances,
+                // so only lockAtLeastFor keeps them from repeating the tick.
                 List<Connection> others = takeAllConnections(url);
-                tickDuring("no connections", 5000, () -> closeAll(others));
+                tickDuring("no connections", List.of(30), 5000, () -> closeAll(others));
 
                 String block = postgres
                         ? "BEGIN; LOCK TABLE shedlock, holdfast_locks IN SHARE MODE"
@@ -57,11 +63,18 @@ class ShedLockTickIT {
                 tickDuring("writes blocked for 1.5 s", 1500, execute(url, block));
                 tickDuring("writes blocked for 8 s", 8000, execute(url, block));
 
+                server.pause();
+                tickDuring("stall of 3 s", 3000, server::resume);
+                server.pause();
+                tickDuring("stall of 8 s", 8000, server::resume);
+
                 server.kill();
                 tickDuring("restart", 2000, server::restart);
+                assertAll(adaptedTicks.stream().map(tick -> tick::assertEachJobRanOnce));
 
-                KilledTickMain.assertTheNextTickRuns(url, originals);
-                KilledTickMain.assertTheNextTickRuns(Tick.stableUri(servers), adapters);
+                var noFault = CompletableFuture.completedFuture(true);
+                KilledTickMain.assertTheNextTickRuns(url, instances(originals, 30, noFault));
+                KilledTickMain.assertTheNextTickRuns(Tick.stableUri(servers), instances(adapters, 30, noFault));
             } finally {
                 closeAll(clients);
             }
@@ -77,20 +90,47 @@ class ShedLockTickIT {
             HikariDataSource pool = KilledTickMain.pool(url);
             clients.addAll(List.of(client, pool));
             pool.getConnection().close();
-            adapters.add(Tick.shedLock(new HoldfastLockProvider(client), AT_LEAST));
-            originals.add(Tick.shedLock(new JdbcLockProvider(pool), AT_LEAST));
+            adapters.add(new HoldfastLockProvider(client));
+            originals.add(new JdbcLockProvider(pool));
         }
     }
 
-    /** Ticks during a fault that has begun, and ends the fault after the given time. */
+    private static List<Tick.Instance> instances(
+            List<LockProvider> providers, int atLeastSeconds, CompletableFuture<?> faultEnded) {
+        return providers.stream()
+                .map(provider -> Tick.shedLock(provider, Duration.ofSeconds(atLeastSeconds), faultEnded))
+                .toList();
+    }
+
+    private static List<Tick> startTicks(
+            String event, List<LockProvider> providers, List<Integer> atLeastSeconds, CompletableFuture<?> faultEnded) {
+        return atLeastSeconds.stream()
+                .map(seconds ->
+                        new Tick(event + ", at least " + seconds + " s", instances(providers, seconds, faultEnded)))
+                .toList();
+    }
+
     private void tickDuring(String event, long millis, AutoCloseable fault) throws Exception {
-        Tick adapted = new Tick(event, adapters);
-        Tick original = new Tick(event, originals);
+        tickDuring(event, AT_LEAST_SECONDS, millis, fault);
+    }
+
+    /** Ticks during a fault that has begun, and ends the fault after the given time. */
+    private void tickDuring(String event, List<Integer> atLeastSeconds, long millis, AutoCloseable fault)
+            throws Exception {
+        CompletableFuture<Boolean> faultEnded = new CompletableFuture<>();
+        List<Tick> adapted = startTicks(event, adapters, atLeastSeconds, faultEnded);
+        List<Tick> original = startTicks(event, originals, atLeastSeconds, faultEnded);
         try (fault) {
             Wait.pass(Duration.ofMillis(millis));
+        } finally {
+            faultEnded.complete(true);
         }
-        System.out.println(event + ": the adapter ran " + adapted.runs() + ", and ShedLock " + original.runs());
-        adapted.assertEachJobRanOnce();
+        for (int i = 0; i < adapted.size(); i++) {
+            System.out.println(
+                    adapted.get(i) + ": the adapter ran " + adapted.get(i).runs() + ", and ShedLock "
+                            + original.get(i).runs());
+        }
+        adaptedTicks.addAll(adapted);
     }
 
     /** Returns the statement's connection, which keeps its locks until it is closed. */

@@ -64,13 +64,27 @@ final class Tick {
                 .containsOnly(1L);
     }
 
+    @Override
+    public String toString() {
+        return event;
+    }
+
     /** Returns an instance whose jobs end at once. The first job extends its lock before it ends. */
     static Instance shedLock(LockProvider provider, Duration atLeast) {
+        return shedLock(provider, atLeast, CompletableFuture.completedFuture(true));
+    }
+
+    /** Lets the first job wait for the end of a fault before it extends its lock, because an extension is not retried. */
+    static Instance shedLock(LockProvider provider, Duration atLeast, CompletableFuture<?> faultEnded) {
         Duration atMost = Duration.ofMinutes(10);
         return job -> {
             Optional<SimpleLock> lock = provider.lock(new LockConfiguration(Instant.now(), job, atMost, atLeast));
-            lock.flatMap(held -> job.endsWith("-0") ? held.extend(atMost.multipliedBy(2), atLeast) : lock)
-                    .ifPresent(SimpleLock::unlock);
+            if (lock.isPresent() && job.endsWith("-0")) {
+                faultEnded.join();
+                lock.get().extend(atMost.multipliedBy(2), atLeast).ifPresent(SimpleLock::unlock);
+            } else {
+                lock.ifPresent(SimpleLock::unlock);
+            }
             return lock.isPresent();
         };
     }

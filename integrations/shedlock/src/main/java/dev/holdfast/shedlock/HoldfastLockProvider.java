@@ -26,8 +26,9 @@ import org.jspecify.annotations.Nullable;
  * {@link dev.holdfast.lock.LockException} if the server does not respond. The client logs every lost lock. Times
  * count from the grant on the monotonic clock. This class is thread-safe.
  *
- * <p>During an outage, {@link #lock} retries for half of {@code lockAtLeastFor}, and for at most 15 s, unless a restart of
- * the servers erases their locks.
+ * <p>During an outage, {@link #lock} retries for half of {@code lockAtMostFor}, and for at most 15 s. If {@code lock} took
+ * over 1 s, the task keeps its lock for up to 3 s even without {@code lockAtLeastFor}, so that the other delayed instances
+ * skip the task. Neither applies if a restart of the servers erases their locks.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
     static final System.Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
@@ -79,11 +80,12 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             // The timer's thread dies if the heap is full while it waits, and this lock may depend on one of its tasks.
             timer.prestartCoreThread();
         }
-        LockRequest request = LockRequest.of(configuration.getName()).awaitOnClose();
+        StartRetries retries = new StartRetries(client, configuration.getLockAtMostFor());
+        LockRequest request =
+                LockRequest.of(configuration.getName()).awaitOnClose().retryFor(retries.remaining());
         Duration minimum = configuration.getLockAtLeastFor();
-        StartRetries retries = new StartRetries(client, minimum);
         if (!minimum.isZero()) {
-            request = request.holdAtLeast(minimum).retryFor(retries.remaining());
+            request = request.holdAtLeast(minimum);
         }
         try {
             Optional<Lease> lease = acquire(request, configuration.getLockAtMostFor());
@@ -183,11 +185,12 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
         @Override
         protected void doUnlock() {
-            long delay = releaseNotBefore - System.nanoTime();
+            long now = System.nanoTime();
+            long delay = Math.max(releaseNotBefore - now, task.remainingHoldNanos(now));
             if (!end() || delay <= 0) {
                 task.release();
             } else if (!task.tryReleaseWithMinimum(Duration.ofNanos(delay))) {
-                var unused = timer.schedule(task::release, releaseNotBefore - System.nanoTime(), TimeUnit.NANOSECONDS);
+                var unused = timer.schedule(task::release, now + delay - System.nanoTime(), TimeUnit.NANOSECONDS);
             }
         }
 

@@ -14,11 +14,15 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Limits how long the start of one task is retried during an outage. Retries make an instance late, so they use only half
- * of {@code lockAtLeastFor}, and leave the other half for the difference between the clocks.
+ * Limits how long the start of one task is retried during an outage, and how long a delayed task keeps its lock. Each
+ * gets at most half of {@code lockAtMostFor}, which is the only duration that every task has.
  */
 final class StartRetries {
     private static final Duration LONGEST = Duration.ofSeconds(15);
+    private static final Duration LONGEST_NORMAL_START = Duration.ofSeconds(1);
+    /** Covers another instance's request that times out after the default 2 s, and the pause before its retry. */
+    private static final Duration LONGEST_HOLD = Duration.ofSeconds(3);
+
     private static final long PAUSE_NANOS = Duration.ofMillis(200).toNanos();
 
     /**
@@ -32,19 +36,35 @@ final class StartRetries {
         boolean send() throws InterruptedException;
     }
 
-    private final long deadline;
+    private final long startedAt = System.nanoTime();
+    /** Zero if the backend gets no retries. */
+    private final Duration limit;
 
-    StartRetries(LockClient client, Duration lockAtLeastFor) {
+    StartRetries(LockClient client, Duration lockAtMostFor) {
         // After a restart that erases the locks, a retry could repeat a task that has just run.
         LockGuarantees guarantees = ON_DISK.contains(client.scheme()) ? client.declared() : client.guarantees();
-        Duration limit = guarantees.survives(Property.EXCLUSION, Fault.SERVER_RESTART)
-                ? Collections.min(List.of(lockAtLeastFor.dividedBy(2), LONGEST))
+        this.limit = guarantees.survives(Property.EXCLUSION, Fault.SERVER_RESTART)
+                ? Collections.min(List.of(lockAtMostFor.dividedBy(2), LONGEST))
                 : Duration.ZERO;
-        this.deadline = System.nanoTime() + limit.toNanos();
     }
 
     Duration remaining() {
-        return Duration.ofNanos(Math.max(0, deadline - System.nanoTime()));
+        return Duration.ofNanos(Math.max(0, limit.minus(elapsed()).toNanos()));
+    }
+
+    /**
+     * Returns how long a task that starts now must keep its lock. An outage delays all instances, and they reach the
+     * server at different times after it. Without this hold, each of them could find a short task's lock free again.
+     */
+    Duration holdAfterDelay() {
+        Duration delay = elapsed();
+        return delay.compareTo(LONGEST_NORMAL_START) > 0
+                ? Collections.min(List.of(delay, LONGEST_HOLD, limit))
+                : Duration.ZERO;
+    }
+
+    private Duration elapsed() {
+        return Duration.ofNanos(System.nanoTime() - startedAt);
     }
 
     /** Returns the query's first result, or throws its failure if that is permanent or the time is over. */

@@ -18,7 +18,6 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests where, and for how long, the adapter retries the start of a task. */
 class StartRetriesTest {
@@ -26,26 +25,57 @@ class StartRetriesTest {
 
     /** The requests are the acquire and the inspections of the two extension locks. */
     @ParameterizedTest
-    @ValueSource(ints = {0, 1, 2})
-    void aTaskStartsAlthoughTheServerStallsAfterAnyRequest(int answered) throws Exception {
-        assertThat(startsThroughAStall(MemoryServer.durable(time), answered)).isTrue();
+    @CsvSource({"0, 0", "1, 0", "2, 0", "0, 5", "0, 60", "1, 60", "2, 60"})
+    void aTaskStartsAlthoughTheServerStallsAfterAnyRequest(int answered, int atLeast) throws Exception {
+        assertThat(startsThroughAStall(MemoryServer.durable(time), answered, atLeast))
+                .isTrue();
     }
 
     @Test
     void aServerThatLosesItsLocksAtARestartGetsNoRetry() {
-        assertThatThrownBy(() -> startsThroughAStall(MemoryServer.create(time), 0))
+        assertThatThrownBy(() -> startsThroughAStall(MemoryServer.create(time), 0, 60))
                 .isInstanceOf(LockUnavailableException.class);
     }
 
-    private boolean startsThroughAStall(MemoryServer server, int answered) throws Exception {
+    /** ShedLock's own providers repeat such a tick too. */
+    @ParameterizedTest
+    @CsvSource({"0, true", "30, false"})
+    void anInstanceThatAloneIsCutOffRepeatsTheTickUnlessLockAtLeastForCoversThat(int atLeast, boolean repeats)
+            throws Exception {
+        MemoryServer server = MemoryServer.durable(time);
         MemoryServer.Link link = server.link();
-        var job = new LockConfiguration(Instant.now(), "job", Duration.ofHours(1), Duration.ofMinutes(1));
+        boolean started = time.run(() -> {
+            try (LockClient late = open(link);
+                    LockClient punctual = open(server.link())) {
+                link.cut();
+                time.schedule(
+                        link::mend, time.nanoTime() + Duration.ofSeconds(8).toNanos());
+                new HoldfastLockProvider(punctual)
+                        .lock(job(atLeast))
+                        .orElseThrow()
+                        .unlock();
+                return new HoldfastLockProvider(late).lock(job(atLeast)).isPresent();
+            }
+        });
+        assertThat(started).isEqualTo(repeats);
+    }
+
+    private LockClient open(MemoryServer.Link link) {
+        return LockClient.open(MemoryLockProvider.on(link), LockOptions.parse("memory:"), time);
+    }
+
+    private static LockConfiguration job(int atLeastSeconds) {
+        return new LockConfiguration(Instant.now(), "job", Duration.ofHours(1), Duration.ofSeconds(atLeastSeconds));
+    }
+
+    private boolean startsThroughAStall(MemoryServer server, int answered, int atLeast) throws Exception {
+        MemoryServer.Link link = server.link();
         return time.run(() -> {
-            try (LockClient client = LockClient.open(MemoryLockProvider.on(link), LockOptions.parse("memory:"), time)) {
+            try (LockClient client = open(link)) {
                 link.holdRequestsAfter(answered);
                 time.schedule(
                         link::deliver, time.nanoTime() + Duration.ofSeconds(5).toNanos());
-                return new HoldfastLockProvider(client).lock(job).isPresent();
+                return new HoldfastLockProvider(client).lock(job(atLeast)).isPresent();
             }
         });
     }
@@ -59,13 +89,13 @@ class StartRetriesTest {
         "mysql, /app?, 20, 0",
         "redis, ?, 20, 0"
     })
-    void theLimitFollowsTheBackendAndLockAtLeastFor(String scheme, String options, int atLeast, int expected)
+    void theLimitFollowsTheBackendAndLockAtMostFor(String scheme, String options, int atMost, int expected)
             throws Exception {
         try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getByName("localhost"));
                 LockClient client = LockProviders.open(
                         scheme + "://app:secret@localhost:" + silent.getLocalPort() + options + "connect=lazy")) {
             long from = System.nanoTime();
-            Duration remaining = new StartRetries(client, Duration.ofSeconds(atLeast)).remaining();
+            Duration remaining = new StartRetries(client, Duration.ofSeconds(atMost)).remaining();
             Duration limit = Duration.ofSeconds(expected);
             assertThat(remaining).isBetween(limit.minusNanos(System.nanoTime() - from), limit);
         }
