@@ -25,6 +25,10 @@ import java.lang.annotation.Target;
  * {@link #fenced}, which needs one table, the database rejects the commit of a holder that another has overtaken.
  * {@link CurrentLock} gives the method its lease and fencing token.
  *
+ * <p><b>Annotate the outermost transactional method.</b> At {@code REPEATABLE READ}, MySQL's default, a caller's
+ * transaction that has read anything shows the method the data from before the lock. The method can then lose updates,
+ * even with {@code fenced}.
+ *
  * <p><b>Setup.</b> Add {@code holdfast-spring-boot-starter} and one provider to your build, and name the lock server in
  * a property, such as {@code holdfast.uri=redis://localhost:6379}. Tests can use {@code holdfast.uri=memory:}. As with
  * {@code @Transactional}, calls on {@code this} bypass the annotation.
@@ -48,8 +52,7 @@ import java.lang.annotation.Target;
  *
  * <p><b>Read under the lock.</b> Saving a JPA entity that was loaded before the lock overwrites other holders' updates,
  * even with {@code fenced}. Set {@code spring.jpa.open-in-view=false}, call the method outside a transaction, and pass
- * it IDs instead of entities. A caller's transaction at {@code REPEATABLE READ}, MySQL's default, can also show the
- * method data from before the lock.
+ * it IDs instead of entities.
  *
  * <p><b>Transactions.</b> The lock is acquired before the method's transaction begins. It is released when the method
  * has returned, the transactions that it ran in have completed, and any returned {@code CompletionStage} has completed.

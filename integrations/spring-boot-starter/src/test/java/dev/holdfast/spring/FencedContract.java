@@ -9,6 +9,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.PersistenceException;
@@ -378,6 +379,18 @@ abstract class FencedContract {
             request.run();
         } finally {
             TransactionSynchronizationManager.unbindResource(instance.entityManagers());
+        }
+    }
+
+    /** Of these databases, only MySQL and MariaDB default to REPEATABLE READ. */
+    @Test
+    void anUnfencedCallWarnsAboutTheServersDefaultIsolationLevel() {
+        try (FencedInstance fresh = new FencedInstance(url, jpa, pool -> pool.setMaximumPoolSize(1));
+                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
+            fresh.transaction(() -> fresh.calls.unfenced(fresh::sell));
+            assertThat(warnings.messages())
+                    .filteredOn(message -> message.contains("REPEATABLE READ"))
+                    .hasSize(url.matches("jdbc:(mysql|mariadb):.*") ? 1 : 0);
         }
     }
 

@@ -6,11 +6,12 @@ import dev.holdfast.spring.internal.OptionalLibraries;
 import dev.holdfast.spring.internal.blocking.AcquisitionObserver.Span;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.CallGuard;
+import dev.holdfast.spring.internal.scope.CallOwner;
 import dev.holdfast.spring.internal.scope.LockScope;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
 import dev.holdfast.spring.internal.scope.ThreadScopes;
 import dev.holdfast.spring.internal.transaction.CallerTransactions;
-import dev.holdfast.spring.internal.transaction.StaleCaches;
+import dev.holdfast.spring.internal.transaction.StaleReads;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -25,12 +26,14 @@ import org.springframework.beans.factory.BeanFactory;
 /** Runs a blocking method under its locks, and keeps them until a returned future has completed. */
 public final class BlockingLocking {
     private final @Nullable CallerTransactions transactions;
+    private final @Nullable StaleReads staleReads;
     private final Function<LockedMethod, CallGuard> guards;
     private final AcquisitionObserver observer;
 
     /** Takes a function that returns the guard for a new call, or throws to refuse the call. */
     public BlockingLocking(BeanFactory beans, Function<LockedMethod, CallGuard> guards, AcquisitionObserver observer) {
         transactions = OptionalLibraries.TRANSACTIONS ? new CallerTransactions(beans) : null;
+        staleReads = OptionalLibraries.TRANSACTIONS ? new StaleReads() : null;
         this.guards = guards;
         this.observer = observer;
     }
@@ -52,9 +55,10 @@ public final class BlockingLocking {
         for (LockRequest request : requests) {
             method.requireNoUpgrade(request, ReactiveBinding.threadHoldsShared(method.client(), request.name()));
         }
-        boolean reenters = requests.stream()
-                .allMatch(request ->
-                        thread.holding(method.client(), request.name()).isPresent());
+        List<String> newNames = requests.stream()
+                .map(LockRequest::name)
+                .filter(name -> thread.holding(method.client(), name).isEmpty())
+                .toList();
         CallGuard guard = guards.apply(method);
         long startedAtNanos = System.nanoTime();
         LockScope scope = ScopeAcquisition.acquire(method, requests, guard, call.getMethod());
@@ -66,8 +70,11 @@ public final class BlockingLocking {
             try {
                 if (transactions != null) {
                     List<Object> suspended = transactions.join(scope, call.getMethod(), method.targetClass());
-                    if (!reenters) {
-                        StaleCaches.warn(method.log(), suspended);
+                    boolean reenters = newNames.stream()
+                            .allMatch(name ->
+                                    scope.owner(name) instanceof CallOwner owner && owner.reentersThreadsHold());
+                    if (staleReads != null && !reenters) {
+                        staleReads.warn(method.log(), scope, suspended);
                     }
                 }
                 if (!guard.admit(scope, method.remainingWait(startedAtNanos))) {

@@ -15,10 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Claims the fences of one call, and verifies them before each of its commits. */
 final class FencedCall implements CallGuard {
-    private static final String STALE_SNAPSHOT =
-            "the call joins a transaction at REPEATABLE READ. If that transaction has read"
-                    + " anything, the method sees the data from before the lock, and can lose updates despite the"
-                    + " fence. Name the lock on the outermost transactional method, or use READ COMMITTED";
     private static final String NOTHING_FENCED =
             "fenced = true protected nothing, because the call ran no read-write transaction on the fenced"
                     + " database. Add @Transactional";
@@ -89,12 +85,6 @@ final class FencedCall implements CallGuard {
                 return false;
             }
             throw busy;
-        }
-        if (caller != null
-                && owners.stream().anyMatch(owner -> owner.isClaimedBy(scope))
-                && !method.log().hasWarned(STALE_SNAPSHOT)
-                && database.readsSnapshot()) {
-            method.log().warnOnce(STALE_SNAPSHOT);
         }
         scope.ensureHeld();
         return true;

@@ -12,7 +12,6 @@ import java.util.Objects;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.springframework.jdbc.CannotGetJdbcConnectionException;
-import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
@@ -98,15 +97,6 @@ final class FencedDatabase {
 
     boolean hasBoundConnection() {
         return TransactionSynchronizationManager.hasResource(source);
-    }
-
-    /** Returns whether the current transaction reads from the snapshot of its first read. */
-    boolean readsSnapshot() {
-        try {
-            return transactionConnection().getTransactionIsolation() == Connection.TRANSACTION_REPEATABLE_READ;
-        } catch (SQLException e) {
-            throw new UncategorizedSQLException("Reading the isolation level for a fence", null, e);
-        }
     }
 
     /** Returns the connection of the current transaction. */

@@ -125,13 +125,9 @@ final class FencedOwner extends CallOwner {
         return new IllegalStateException("Cannot use the fence of " + claimant.lease(name) + ": " + problem);
     }
 
-    boolean isClaimedBy(LockScope scope) {
-        return state instanceof Attempt attempt && attempt.claimant().equals(scope);
-    }
-
     /** Deletes a committed claim. A claim in a transaction has ended with that transaction. */
     void scopeEnded(LockScope scope) {
-        if (state instanceof Committed committed && isClaimedBy(scope)) {
+        if (state instanceof Committed committed && committed.claimant().equals(scope)) {
             committed.fence().close();
         }
     }

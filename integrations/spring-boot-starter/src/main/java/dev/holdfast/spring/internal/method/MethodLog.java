@@ -35,8 +35,18 @@ public final class MethodLog {
         }
     }
 
-    public boolean hasWarned(String problem) {
-        return warned.contains(problem);
+    /** Logs a constant text once, on a logger that the application can silence for this method alone. */
+    public void warnOfStaleReads(String problem) {
+        if (warned.add(problem)) {
+            // Spring Boot drops a dollar sign from the name of a property.
+            String logger = LOG.getName() + ".stale-reads." + method.replace('$', '.');
+            System.getLogger(logger)
+                    .log(
+                            System.Logger.Level.WARNING,
+                            "@DistributedLock on " + method + ": " + problem + ". If the method is safe, as with one"
+                                    + " atomic UPDATE, set logging.level." + logger + "=error. This warning is logged"
+                                    + " once per method");
+        }
     }
 
     public void failedAfterCancellation(Throwable failure) {

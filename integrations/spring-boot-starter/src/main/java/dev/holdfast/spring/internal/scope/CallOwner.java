@@ -21,6 +21,8 @@ public class CallOwner implements ThreadOwner {
     /** Null until the call has its locks. */
     private volatile @Nullable ThreadScopes scopes;
 
+    private volatile boolean reentersThreadsHold;
+
     protected CallOwner(LockedMethod method, LockRequest request) {
         this.method = method;
         this.client = method.client();
@@ -39,6 +41,7 @@ public class CallOwner implements ThreadOwner {
         ThreadScopes entered = scopes;
         if (entered == null) {
             requireSafeUnderThreadsHold();
+            reentersThreadsHold = true;
             return true;
         }
         String name = request.name();
@@ -52,6 +55,11 @@ public class CallOwner implements ThreadOwner {
                             + " transaction still needs; wait for that future first");
         }
         return true;
+    }
+
+    /** Returns whether the call has reentered a lock which its thread took without an annotation. */
+    public final boolean reentersThreadsHold() {
+        return reentersThreadsHold;
     }
 
     /** Throws if the call cannot reenter a lock which its thread has taken without an annotation. */

@@ -46,6 +46,8 @@ public final class OpenTransaction implements TransactionSynchronization {
     private final @Nullable Object resource;
     private final boolean readOnly;
     private final boolean synchronizing = TransactionSynchronizationManager.isSynchronizationActive();
+    private final @Nullable Integer declaredIsolation =
+            TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
 
     private volatile boolean synchronizationSuspended;
     private volatile boolean committed;
@@ -121,6 +123,11 @@ public final class OpenTransaction implements TransactionSynchronization {
 
     public boolean isReadOnly() {
         return readOnly;
+    }
+
+    /** Returns the JDBC isolation level that the transaction asked for, or null if it runs at the default level. */
+    public @Nullable Integer declaredIsolation() {
+        return declaredIsolation;
     }
 
     public @Nullable Object resource() {

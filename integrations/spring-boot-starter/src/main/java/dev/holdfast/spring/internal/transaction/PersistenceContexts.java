@@ -1,16 +1,19 @@
 package dev.holdfast.spring.internal.transaction;
 
 import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.scope.OpenTransaction;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityTransaction;
 import jakarta.persistence.RollbackException;
 import java.sql.Connection;
 import java.util.List;
+import javax.sql.DataSource;
 import org.hibernate.FlushMode;
 import org.hibernate.Session;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
+import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionManager;
@@ -65,6 +68,18 @@ public final class PersistenceContexts {
     public static @Nullable Connection heldConnection(@Nullable Object resource) {
         return resource instanceof EntityManagerHolder holder
                 ? Hibernate.heldConnection(holder.getEntityManager())
+                : null;
+    }
+
+    /** Returns the connection of a JPA transaction. Hibernate may connect only at the first statement. */
+    static @Nullable Connection connectionOf(OpenTransaction transaction) {
+        if (OptionalLibraries.HIBERNATE) {
+            return heldConnection(transaction.resource());
+        }
+        DataSource source = transaction.manager() instanceof JpaTransactionManager jpa ? jpa.getDataSource() : null;
+        return source != null
+                        && TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder
+                ? holder.getConnection()
                 : null;
     }
 

@@ -1,0 +1,97 @@
+package dev.holdfast.spring.internal.transaction;
+
+import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.method.MethodLog;
+import dev.holdfast.spring.internal.scope.LockScope;
+import dev.holdfast.spring.internal.scope.OpenTransaction;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.ibatis.session.LocalCacheScope;
+import org.jspecify.annotations.Nullable;
+import org.mybatis.spring.SqlSessionHolder;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * Warns if the database or a framework on the current thread would answer reads under a lock with data from before that
+ * lock. The first remedy of each warning works at every isolation level.
+ */
+public final class StaleReads {
+    private static final String LOCK_OUTERMOST = "Put @DistributedLock on the outermost transactional method";
+    private static final String SNAPSHOT =
+            "the call joins a transaction at REPEATABLE READ. If that transaction has read anything, the method sees"
+                    + " the data from before the lock, and can lose updates, even with a fence. " + LOCK_OUTERMOST
+                    + ", or run the outermost method at READ COMMITTED";
+    private static final String LOADED_ENTITIES =
+            "the persistence context has entities that were loaded before the lock was acquired. JPA does not"
+                    + " reload them, so changing one can overwrite the previous holder's update. " + LOCK_OUTERMOST
+                    + ", pass it IDs instead of entities, and set spring.jpa.open-in-view=false. At READ COMMITTED,"
+                    + " you can call EntityManager.refresh under the lock instead";
+    private static final String OPEN_MYBATIS_SESSION =
+            "the caller's transaction has used MyBatis before the lock was acquired. MyBatis answers a repeated query from"
+                    + " its session cache, so the method can overwrite the previous holder's update. " + LOCK_OUTERMOST
+                    + ". At READ COMMITTED, you can set mybatis.configuration.local-cache-scope=statement instead";
+
+    private record Caller(MethodLog method, @Nullable TransactionManager manager) {}
+
+    /** The callers whose default isolation level is known. Most drivers send a query to find it. */
+    private final Set<Caller> checked = ConcurrentHashMap.newKeySet();
+
+    /** Takes the resources of the transaction that the method is about to suspend, together with its MyBatis sessions. */
+    public void warn(MethodLog log, LockScope scope, List<Object> suspended) {
+        for (OpenTransaction transaction : OpenTransaction.active()) {
+            if (OptionalLibraries.JDBC && transaction.keeps(scope) && revealsSnapshot(log, transaction)) {
+                log.warnOfStaleReads(SNAPSHOT);
+            }
+        }
+        if (OptionalLibraries.HIBERNATE && PersistenceContexts.haveEntities(suspended)) {
+            log.warnOfStaleReads(LOADED_ENTITIES);
+        }
+        if (OptionalLibraries.MYBATIS && suspended.isEmpty() && MyBatis.hasCachingSession()) {
+            log.warnOfStaleReads(OPEN_MYBATIS_SESSION);
+        }
+    }
+
+    /** Returns whether the transaction runs at REPEATABLE READ. A default level is reported only for the first call. */
+    private boolean revealsSnapshot(MethodLog log, OpenTransaction transaction) {
+        Integer declared = transaction.declaredIsolation();
+        if (declared != null) {
+            return declared == Connection.TRANSACTION_REPEATABLE_READ;
+        }
+        Caller caller = new Caller(log, transaction.manager());
+        Connection connection = checked.contains(caller) ? null : connectionOf(transaction);
+        if (connection == null) {
+            return false;
+        }
+        try {
+            int level = connection.getTransactionIsolation();
+            checked.add(caller);
+            return level == Connection.TRANSACTION_REPEATABLE_READ;
+        } catch (SQLException brokenTransaction) {
+            // The transaction's next statement reports the failure, and the next call repeats the check.
+            return false;
+        }
+    }
+
+    private static @Nullable Connection connectionOf(OpenTransaction transaction) {
+        if (transaction.resource() instanceof ConnectionHolder holder) {
+            return holder.getConnection();
+        }
+        return OptionalLibraries.JPA ? PersistenceContexts.connectionOf(transaction) : null;
+    }
+
+    /** Loaded only if MyBatis is present. */
+    private static final class MyBatis {
+        /** A transaction opens its session at the first statement. The session does not tell what it has cached. */
+        static boolean hasCachingSession() {
+            return TransactionSynchronizationManager.getResourceMap().values().stream()
+                    .anyMatch(resource -> resource instanceof SqlSessionHolder holder
+                            && holder.getSqlSession().getConfiguration().getLocalCacheScope()
+                                    == LocalCacheScope.SESSION);
+        }
+    }
+}
