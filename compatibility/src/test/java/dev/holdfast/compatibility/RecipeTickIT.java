@@ -8,6 +8,7 @@ import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,25 @@ class RecipeTickIT {
                 LockClient survivor = open(servers)) {
             KilledTickMain.assertTheNextTickRuns(
                     servers.uri(), List.of(Tick.shedLock(new HoldfastLockProvider(survivor), Duration.ofSeconds(25))));
+        }
+    }
+
+    /** {@link ShedLockTickIT} covers the SQL servers. */
+    @ParameterizedTest
+    @ValueSource(strings = {"zookeeper", "etcd", "mongodb"})
+    void aShedLockJobWithoutLockAtLeastForRunsOnceThroughAStall(String backend) throws Exception {
+        try (Servers servers = Servers.start(backend);
+                LockClient first = open(servers);
+                LockClient second = open(servers);
+                LockClient third = open(servers)) {
+            List<Tick.Instance> instances = Stream.of(first, second, third)
+                    .map(client -> Tick.shedLock(new HoldfastLockProvider(client), Duration.ZERO))
+                    .toList();
+            servers.nodes().forEach(Node::pause);
+            Tick stalled = new Tick("stall", instances);
+            Wait.pass(Duration.ofSeconds(5));
+            servers.nodes().forEach(Node::resume);
+            stalled.assertEachJobRanOnce();
         }
     }
 

@@ -77,6 +77,7 @@ class OptionalLibrariesTest {
     @ParameterizedTest
     @CsvSource({
         "Plain, micrometer|spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
+        "Plain, spring-(jdbc|orm)|jakarta.persistence|hibernate|mybatis",
         "Reactive, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|kotlin",
         "InTransaction, spring-orm|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
         "InTransaction, hibernate"
