@@ -27,7 +27,8 @@ public interface GuaranteesChecks {
     @ForAdapters
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underServerRestart(CheckContext ctx) throws Exception {
-        FaultScenario.run(ctx, Fault.SERVER_RESTART, FaultScenario::injectCrashes);
+        // A crash keeps every write that has reached the operating system, and so needs more tries than a power loss.
+        FaultScenario.run(ctx, Fault.SERVER_RESTART, scenario -> scenario.injectRepeatedly(ctx.rounds(1, 100)));
     }
 
     @Test
@@ -38,7 +39,7 @@ public interface GuaranteesChecks {
     @ForAdapters
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underPowerLoss(CheckContext ctx) throws Exception {
-        FaultScenario.run(ctx, Fault.POWER_LOSS, FaultScenario::injectAll);
+        FaultScenario.run(ctx, Fault.POWER_LOSS, scenario -> scenario.injectRepeatedly(ctx.rounds(1, 15)));
     }
 
     @Test

@@ -42,11 +42,8 @@ import org.jspecify.annotations.Nullable;
 public final class FaultScenario {
     private static final int SYNC_SAMPLES = 5;
 
-    /** A server that loses a confirmed write in one crash of twenty passes this many in under 1% of the runs. */
-    private static final int FULL_CRASHES = 100;
-
-    /** Keeps slow servers within the check's time limit. */
-    private static final Duration CRASH_TIME = Duration.ofSeconds(90);
+    /** Keeps the repetitions of a fault on slow servers within the check's time limit. */
+    private static final Duration REPEAT_TIME = Duration.ofMinutes(1);
 
     private final CheckContext ctx;
     private final Fault fault;
@@ -154,27 +151,27 @@ public final class FaultScenario {
     }
 
     /**
-     * Runs each crash, and in the full profile repeats the last, which by default hits all nodes. Unlike a power loss, a
-     * crash keeps every write that has reached the operating system, and so seldom exposes an early confirmation.
+     * Runs each injection, and repeats the last, which by default hits all nodes. A server that confirms a write too
+     * early loses it only if the fault strikes in that moment.
+     *
+     * @param times how often the last injection runs at most, if safety is claimed and no violation is found
      */
-    public void injectCrashes() throws Exception {
+    public void injectRepeatedly(int times) throws Exception {
         long from = ctx.now();
         injectAll();
-        int crashes = 1;
-        while (crashes < ctx.rounds(1, FULL_CRASHES)
-                && ctx.since(from).compareTo(CRASH_TIME) < 0
+        int count = 1;
+        while (count < times
+                && ctx.since(from).compareTo(REPEAT_TIME) < 0
                 && (isClaimed(Property.EXCLUSION) || isClaimed(Property.TOKEN_ORDER))
                 && failures.isEmpty()
                 && ctx.history().snapshot().violations().isEmpty()) {
-            List<Injection> unused = ctx.harness().injections(fault);
-            new InjectionRun(this, fault, unused.get(unused.size() - 1)).run();
-            crashes++;
+            List<Injection> fresh = ctx.harness().injections(fault);
+            new InjectionRun(this, fault, fresh.get(fresh.size() - 1)).run();
+            injections.remove(injections.size() - 1); // The report names each injection once.
+            count++;
         }
-        if (crashes > 1) {
-            injections
-                    .subList(injections.size() - crashes + 1, injections.size())
-                    .clear();
-            injections.add("the last crash was injected " + crashes + " times");
+        if (count > 1) {
+            injections.add("the last fault was injected " + count + " times");
         }
     }
 
