@@ -31,6 +31,9 @@ final class StartRetries {
      */
     private static final Set<String> ON_DISK = Set.of("mysql", "postgresql", "mongodb", "etcd", "zookeeper");
 
+    /** Begins the observation of a Redis server that can lose only its latest writes, because of its I/O threads. */
+    private static final String SYNCED_REDIS = "the AOF is synced";
+
     /** A request that changes nothing. */
     interface Query {
         boolean send() throws InterruptedException;
@@ -42,7 +45,9 @@ final class StartRetries {
 
     StartRetries(LockClient client, Duration lockAtMostFor) {
         // After a restart that erases the locks, a retry could repeat a task that has just run.
-        LockGuarantees guarantees = ON_DISK.contains(client.scheme()) ? client.declared() : client.guarantees();
+        boolean onDisk = ON_DISK.contains(client.scheme())
+                || client.observations().stream().anyMatch(text -> text.startsWith(SYNCED_REDIS));
+        LockGuarantees guarantees = onDisk ? client.declared() : client.guarantees();
         this.limit = guarantees.survives(Property.EXCLUSION, Fault.SERVER_RESTART)
                 ? Collections.min(List.of(lockAtMostFor.dividedBy(2), LONGEST))
                 : Duration.ZERO;
