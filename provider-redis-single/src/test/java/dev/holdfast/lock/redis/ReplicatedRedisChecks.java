@@ -136,7 +136,8 @@ abstract class ReplicatedRedisChecks<D extends RedisDeployment> {
                 report.append(Files.readString(file));
             }
         }
-        assertThat(report).containsPattern("lease left when .* was granted .*lagging replica");
+        // The report has one counterexample, and a planned failover of the Sentinels can lose a grant in flight too.
+        assertThat(report).containsPattern("lease left when .* was granted .*(lagging replica|has caught up)");
     }
 
     @Test
