@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  * {@link dev.holdfast.lock.LockException} if the server does not respond. The client logs every lost lock. Times
  * count from the grant on the monotonic clock. This class is thread-safe.
  *
- * <p>During an outage, {@link #lock} retries for half of {@code lockAtMostFor}, and for at most 15 s. If {@code lock} took
- * over 1 s, the task keeps its lock for up to 3 s even without {@code lockAtLeastFor}, so that the other delayed instances
- * skip the task. Neither applies if a restart of the servers erases their locks.
+ * <p>During an outage, {@link #lock} retries for half of {@code lockAtMostFor}, and for at most 15 s. Of the instances that
+ * an outage has delayed by over 1 s, only the first starts the task, even without {@code lockAtLeastFor}. Neither applies
+ * if a restart of the servers erases their locks.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
     static final System.Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
@@ -185,12 +185,11 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
         @Override
         protected void doUnlock() {
-            long now = System.nanoTime();
-            long delay = Math.max(releaseNotBefore - now, task.remainingHoldNanos(now));
+            long delay = releaseNotBefore - System.nanoTime();
             if (!end() || delay <= 0) {
                 task.release();
             } else if (!task.tryReleaseWithMinimum(Duration.ofNanos(delay))) {
-                var unused = timer.schedule(task::release, now + delay - System.nanoTime(), TimeUnit.NANOSECONDS);
+                var unused = timer.schedule(task::release, releaseNotBefore - System.nanoTime(), TimeUnit.NANOSECONDS);
             }
         }
 

@@ -4,6 +4,7 @@ import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockGuarantees;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.spi.BackendException;
@@ -14,8 +15,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Limits how long the start of one task is retried during an outage, and how long a delayed task keeps its lock. Each
- * gets at most half of {@code lockAtMostFor}, which is the only duration that every task has.
+ * Limits how long the start of one task is retried during an outage, and keeps the delayed instances from repeating the
+ * task. The limit follows {@code lockAtMostFor}, which is the only duration that every task has.
  */
 final class StartRetries {
     private static final Duration LONGEST = Duration.ofSeconds(15);
@@ -39,11 +40,13 @@ final class StartRetries {
         boolean send() throws InterruptedException;
     }
 
+    private final LockClient client;
     private final long startedAt = System.nanoTime();
     /** Zero if the backend gets no retries. */
     private final Duration limit;
 
     StartRetries(LockClient client, Duration lockAtMostFor) {
+        this.client = client;
         // After a restart that erases the locks, a retry could repeat a task that has just run.
         boolean onDisk = ON_DISK.contains(client.scheme())
                 || client.observations().stream().anyMatch(text -> text.startsWith(SYNCED_REDIS));
@@ -58,14 +61,22 @@ final class StartRetries {
     }
 
     /**
-     * Returns how long a task that starts now must keep its lock. An outage delays all instances, and they reach the
-     * server at different times after it. Without this hold, each of them could find a short task's lock free again.
+     * Marks a delayed start on the server, and returns whether another instance has just done so. An outage delays all
+     * instances, and they reach the server at different times after it, so each could find a short task's lock free again.
+     * The mark is a lock of its own, because a hold on the task's lock would also block the next, punctual tick.
      */
-    Duration holdAfterDelay() {
+    boolean repeatsDelayedStart(String task, Duration lockAtLeastFor) throws InterruptedException {
         Duration delay = elapsed();
-        return delay.compareTo(LONGEST_NORMAL_START) > 0
-                ? Collections.min(List.of(delay, LONGEST_HOLD, limit))
-                : Duration.ZERO;
+        Duration hold = Collections.min(List.of(delay, LONGEST_HOLD, limit));
+        if (delay.compareTo(LONGEST_NORMAL_START) <= 0 || hold.compareTo(lockAtLeastFor) <= 0) {
+            return false;
+        }
+        try {
+            return !client.tryRun(LockRequest.of(task + ":delayed").holdAtLeast(hold), lease -> {});
+        } catch (LockException | IllegalArgumentException unavailableOrNameTooLong) {
+            // The caller has the task's lock, so a failure here must not cost the tick.
+            return false;
+        }
     }
 
     private Duration elapsed() {

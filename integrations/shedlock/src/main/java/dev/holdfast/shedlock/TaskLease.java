@@ -21,34 +21,28 @@ final class TaskLease {
     private final LockClient client;
     private final Lease main;
     private final long mainMinimumUntil;
-    /** The end of {@link StartRetries#holdAfterDelay}. */
-    private final long holdUntil;
-
     private final ExtensionLocks extensions;
     /** Newest first, so that the main lock is released last. */
     private final List<Lease> leases = new CopyOnWriteArrayList<>();
 
     private final ReentrantLock changing = new ReentrantLock();
 
-    private TaskLease(LockClient client, Lease main, long mainMinimumUntil, ExtensionLocks extensions, Duration hold) {
+    private TaskLease(LockClient client, Lease main, Duration minimum) {
         this.client = client;
         this.main = main;
-        this.mainMinimumUntil = mainMinimumUntil;
-        this.extensions = extensions;
-        this.holdUntil = System.nanoTime() + hold.toNanos();
+        this.mainMinimumUntil = System.nanoTime() + minimum.toNanos();
+        this.extensions = new ExtensionLocks(client, main.name());
     }
 
-    /** Takes over the lease of a main lock, or releases it if an earlier run still holds an extension. */
+    /** Takes over the lease of a main lock, or releases it if another run holds an extension or has just had this tick. */
     static Optional<TaskLease> start(LockClient client, Lease main, Duration minimum, StartRetries retries)
             throws InterruptedException {
         boolean started = false;
         try {
-            long minimumUntil = System.nanoTime() + minimum.toNanos();
-            ExtensionLocks extensions = new ExtensionLocks(client, main.name());
-            if (retries.repeat(extensions::isAnyTaken)) {
+            TaskLease task = new TaskLease(client, main, minimum);
+            if (retries.repeat(task.extensions::isAnyTaken) || retries.repeatsDelayedStart(main.name(), minimum)) {
                 return Optional.empty();
             }
-            TaskLease task = new TaskLease(client, main, minimumUntil, extensions, retries.holdAfterDelay());
             task.leases.add(main);
             started = true;
             return Optional.of(task);
@@ -65,11 +59,6 @@ final class TaskLease {
         // lease would not outlast a slow request.
         Duration covering = Collections.max(List.of(time.plus(time.dividedBy(90)), request.lease()));
         return request.lease(Collections.min(List.of(covering, client.longestLease())));
-    }
-
-    /** Returns how long a delayed task must still keep its lock, or at most zero if the main lock's minimum covers that. */
-    long remainingHoldNanos(long now) {
-        return holdUntil - mainMinimumUntil > 0 ? holdUntil - now : 0;
     }
 
     boolean isHeld() {
@@ -147,9 +136,8 @@ final class TaskLease {
     }
 
     /**
-     * Leaves the rest of an extension's {@code lockAtLeastFor}, or of a delayed task's hold, to the server. Releases the
-     * long leases, which would block the next tick if this process died. Returns false if the caller must release them
-     * after that time instead.
+     * Leaves the rest of an extension's {@code lockAtLeastFor} to the server, and releases the long leases, which would
+     * block the next tick if this process died. Returns false if the caller must release them after that time instead.
      */
     boolean tryReleaseWithMinimum(Duration time) {
         try {

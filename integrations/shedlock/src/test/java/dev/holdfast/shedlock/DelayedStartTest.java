@@ -9,6 +9,7 @@ import dev.holdfast.lock.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -20,8 +21,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests how long a task keeps its lock after a delayed start. The adapter measures the delay in real time, and the
- * server's leases run on virtual time.
+ * Tests which starts follow a delayed one. The adapter measures the delay in real time, and the server's leases run on
+ * virtual time.
  */
 @Timeout(60)
 class DelayedStartTest {
@@ -30,54 +31,53 @@ class DelayedStartTest {
     private final VirtualTime time = new VirtualTime();
 
     @Test
-    void aDelayedTaskKeepsItsLockThroughAnExtension() throws Exception {
-        assertThat(hold(MemoryServer.durable(time), 2000, job(HOUR, 0), true))
-                .isBetween(Duration.ofMillis(100), Duration.ofMillis(3100));
+    void aDelayedStartBlocksAnotherDelayedOneButNotTheNextTick() throws Exception {
+        MemoryServer server = MemoryServer.durable(time);
+        time.run(() -> {
+            assertThat(starts(server, 1100, HOUR)).isTrue();
+            assertThat(starts(server, 1100, HOUR)).as("a delayed instance").isFalse();
+            assertThat(starts(server, 0, HOUR)).as("a punctual instance").isTrue();
+            return null;
+        });
     }
 
     @Tag("full")
     @ParameterizedTest
     @CsvSource({
-        // delay, lockAtMostFor, lockAtLeastFor, expected hold
-        "0,    3600000, 0,    0",
-        "1500, 3600000, 0,    1500",
-        "4000, 3600000, 0,    3000",
-        "4000, 3600000, 1000, 3000",
-        "1500, 3600000, 5000, 5000",
-        "4000, 4000,    0,    2000"
+        // delay, lockAtMostFor, time until the next delayed start, whether that start succeeds
+        "1500, 3600000, 1400, false",
+        "1500, 3600000, 2900, true",
+        "4000, 3600000, 2900, false",
+        "4000, 3600000, 3200, true",
+        "4000, 4000,    2200, true"
     })
-    void theHoldFollowsTheDelay(int delay, int atMost, int atLeast, int expected) throws Exception {
-        Duration hold = hold(MemoryServer.durable(time), delay, job(Duration.ofMillis(atMost), atLeast), false);
-        assertThat(hold).isCloseTo(Duration.ofMillis(expected), Duration.ofMillis(700));
+    void theMarkLastsAsLongAsTheDelayWithinItsLimits(int delay, int atMost, int later, boolean starts)
+            throws Exception {
+        MemoryServer server = MemoryServer.durable(time);
+        time.run(() -> {
+            assertThat(starts(server, delay, Duration.ofMillis(atMost))).isTrue();
+            time.sleep(Duration.ofMillis(later));
+            assertThat(starts(server, 1100, HOUR)).isEqualTo(starts);
+            return null;
+        });
     }
 
     @Test
-    void aBackendWithoutRetriesKeepsNoLock() throws Exception {
-        assertThat(hold(MemoryServer.create(time), 1100, job(HOUR, 0), false)).isZero();
+    void aBackendWithoutRetriesGetsNoMark() throws Exception {
+        MemoryServer server = MemoryServer.create(time);
+        assertThat(time.run(() -> starts(server, 1100, HOUR) && starts(server, 1100, HOUR)))
+                .isTrue();
     }
 
-    private static LockConfiguration job(Duration atMost, int atLeastMillis) {
-        return new LockConfiguration(Instant.now(), "job", atMost, Duration.ofMillis(atLeastMillis));
-    }
-
-    /** Runs a task whose first request is delayed, and returns how long after its unlock a rival can start. */
-    private Duration hold(MemoryServer server, int delayMillis, LockConfiguration job, boolean extend)
-            throws Exception {
-        return time.run(() -> {
-            try (LockClient client = open(server);
-                    LockClient other = open(server)) {
-                delayNextRequest(server, Duration.ofMillis(delayMillis));
-                SimpleLock lock = new HoldfastLockProvider(client).lock(job).orElseThrow();
-                (extend ? lock.extend(HOUR.multipliedBy(2), Duration.ZERO).orElseThrow() : lock).unlock();
-
-                long unlockedAt = time.nanoTime();
-                HoldfastLockProvider rival = new HoldfastLockProvider(other);
-                while (rival.lock(job(HOUR, 0)).isEmpty()) {
-                    time.sleep(Duration.ofMillis(50));
-                }
-                return Duration.ofNanos(time.nanoTime() - unlockedAt);
-            }
-        });
+    /** Runs an empty task on a new instance whose first request is delayed, and returns whether the task started. */
+    private boolean starts(MemoryServer server, int delayMillis, Duration lockAtMostFor) {
+        try (LockClient client = open(server)) {
+            delayNextRequest(server, Duration.ofMillis(delayMillis));
+            Optional<SimpleLock> lock = new HoldfastLockProvider(client)
+                    .lock(new LockConfiguration(Instant.now(), "job", lockAtMostFor, Duration.ZERO));
+            lock.ifPresent(SimpleLock::unlock);
+            return lock.isPresent();
+        }
     }
 
     private LockClient open(MemoryServer server) {
