@@ -25,7 +25,7 @@ import java.lang.annotation.Target;
  * {@link #fenced}, which needs one table, the database rejects the commit of a holder that another has overtaken.
  * {@link CurrentLock} gives the method its lease and fencing token.
  *
- * <p><b>Annotate the outermost transactional method.</b> At {@code REPEATABLE READ}, MySQL's default, a caller's
+ * <p><b>Annotate the outermost transactional method, and name every lock there.</b> At {@code REPEATABLE READ}, MySQL's default, a caller's
  * transaction that has read anything shows the method the data from before the lock. The method can then lose updates,
  * even with {@code fenced}.
  *

@@ -2,12 +2,16 @@ package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.spring.shop.Shop;
 import java.util.concurrent.Executors;
+import java.util.concurrent.locks.Lock;
 import org.apache.ibatis.annotations.Select;
 import org.apache.ibatis.annotations.Update;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.mybatis.spring.SqlSessionTemplate;
@@ -65,6 +69,26 @@ class MyBatisTest {
             assertThat(warnings.messages())
                     .hasSize(expectedWarnings)
                     .allSatisfy(message -> assertThat(message).contains("Calls.fenced", "local-cache-scope=statement"));
+        }
+    }
+
+    @Test
+    void aReentrantRequestTookTheLockAfterTheRead() {
+        try (var shop = Shop.withoutServers(FencedInstance.Calls.class).run();
+                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
+            Stocks stocks = Stocks.of(shop);
+            shop.getBean(JdbcTemplate.class).update("INSERT INTO item (id, stock) VALUES (1, 100)");
+            Lock lock = shop.getBean(LockClient.class).asLock(LockRequest.of("item"));
+            shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+                stocks.read();
+                lock.lock();
+                try {
+                    shop.getBean(FencedInstance.Calls.class).unfenced(() -> {});
+                } finally {
+                    lock.unlock();
+                }
+            });
+            assertThat(warnings.messages()).singleElement().asString().contains("has used MyBatis");
         }
     }
 }

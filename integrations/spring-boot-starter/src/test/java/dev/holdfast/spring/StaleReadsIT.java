@@ -34,6 +34,7 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /**
  * Sells from eight threads. Each order makes a query and then calls a locked method. The tests count the lost updates
@@ -47,6 +48,7 @@ class StaleReadsIT {
     private static final int STOCK = 1000;
     private static final Map<String, String> WARNINGS = Map.of(
             "snapshot", "joins a transaction at REPEATABLE READ",
+            "session", "without auto-commit",
             "entities", "the persistence context has entities",
             "cache", "has used MyBatis");
 
@@ -174,6 +176,19 @@ class StaleReadsIT {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"true, false, true", "true, true, false", "false, false, false"})
+    void aControllersQueryFixesTheSnapshotWithoutAutoCommit(boolean openInView, boolean autoCommit, boolean loses) {
+        try (Application app =
+                new Application("mysql", Access.JPA, STOCK, "spring.datasource.hikari.auto-commit=" + autoCommit)) {
+            app.openInView = openInView;
+            app.onAllThreads(Order.LOCKED, app::query);
+
+            assertThat(app.lostUpdates() > 0).isEqualTo(loses);
+            app.assertWarnings(loses ? new String[] {"session"} : new String[0]);
+        }
+    }
+
     private static String url(String server) {
         return server.equals("mysql")
                 ? "jdbc:mysql://" + LockOptions.show(mysql.published())
@@ -196,7 +211,7 @@ class StaleReadsIT {
         private final CountDownLatch firstQueries = new CountDownLatch(THREADS);
 
         /** Gives each thread only one connection, so that a check which borrowed a second one would fail. */
-        Application(String server, Access access, int stock) {
+        Application(String server, Access access, int stock, String... properties) {
             this.access = access;
             initialStock = stock;
             shop = Shop.withoutServers(Orders.class, Sales.class)
@@ -206,13 +221,16 @@ class StaleReadsIT {
                             "spring.flyway.enabled=false",
                             "mybatis.configuration.local-cache-scope="
                                     + (access == Access.MYBATIS_NO_CACHE ? "statement" : "session"))
+                    .properties(properties)
                     .run();
             entities = shop.getBean(EntityManager.class);
             mapper = MyBatisTest.Stocks.of(shop);
             jdbc = shop.getBean(JdbcTemplate.class);
             jdbc.execute("CREATE TABLE IF NOT EXISTS item (id BIGINT PRIMARY KEY, stock INT, last_token BIGINT)");
-            jdbc.update("DELETE FROM item");
-            jdbc.update("INSERT INTO item VALUES (1, ?, 0)", stock);
+            shop.getBean(TransactionTemplate.class).executeWithoutResult(status -> {
+                jdbc.update("DELETE FROM item");
+                jdbc.update("INSERT INTO item VALUES (1, ?, 0)", stock);
+            });
             warnings = new LoggedWarnings(DistributedLock.class);
         }
 
@@ -319,8 +337,10 @@ class StaleReadsIT {
             }
             // The cause takes two sentences, and the first remedy follows.
             assertThat(messages)
-                    .allSatisfy(message -> assertThat(message.split("\\. ", -1)[2])
-                            .startsWith("Put @DistributedLock on the outermost transactional method"));
+                    .allSatisfy(
+                            message -> assertThat(message.split("\\. ", -1)[2])
+                                    .matches(
+                                            "(Name this lock on the outermost transactional method|Set spring.jpa.open-in-view=false).*"));
         }
 
         @Override

@@ -70,11 +70,13 @@ public final class BlockingLocking {
             try {
                 if (transactions != null) {
                     List<Object> suspended = transactions.join(scope, call.getMethod(), method.targetClass());
-                    boolean reenters = newNames.stream()
-                            .allMatch(name ->
-                                    scope.owner(name) instanceof CallOwner owner && owner.reentersThreadsHold());
-                    if (staleReads != null && !reenters) {
-                        staleReads.warn(method.log(), scope, suspended);
+                    if (staleReads != null && !newNames.isEmpty()) {
+                        staleReads.warnOfCaches(method.log(), suspended);
+                        if (!newNames.stream()
+                                .allMatch(name ->
+                                        scope.owner(name) instanceof CallOwner owner && owner.reentersThreadsHold())) {
+                            staleReads.warnOfSnapshots(method.log(), scope);
+                        }
                     }
                 }
                 if (!guard.admit(scope, method.remainingWait(startedAtNanos))) {

@@ -66,9 +66,13 @@ public final class PersistenceContexts {
 
     /** Returns the connection that the resource has kept from earlier work, if the resource is a Hibernate session. */
     public static @Nullable Connection heldConnection(@Nullable Object resource) {
-        return resource instanceof EntityManagerHolder holder
-                ? Hibernate.heldConnection(holder.getEntityManager())
-                : null;
+        try {
+            return resource instanceof EntityManagerHolder holder
+                    ? Hibernate.heldConnection(holder.getEntityManager())
+                    : null;
+        } catch (IllegalStateException noOpenSession) {
+            return null;
+        }
     }
 
     /** Returns the connection of a JPA transaction. Hibernate may connect only at the first statement. */

@@ -21,11 +21,15 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * lock. The first remedy of each warning works at every isolation level.
  */
 public final class StaleReads {
-    private static final String LOCK_OUTERMOST = "Put @DistributedLock on the outermost transactional method";
+    private static final String LOCK_OUTERMOST = "Name this lock on the outermost transactional method";
     private static final String SNAPSHOT =
             "the call joins a transaction at REPEATABLE READ. If that transaction has read anything, the method sees"
                     + " the data from before the lock, and can lose updates, even with a fence. " + LOCK_OUTERMOST
                     + ", or run the outermost method at READ COMMITTED";
+    private static final String SESSION_SNAPSHOT =
+            "an open JPA session has kept a connection at REPEATABLE READ without auto-commit. If it has made a query outside"
+                    + " a transaction, the method sees the data from before the lock, and can lose updates. Set"
+                    + " spring.jpa.open-in-view=false";
     private static final String LOADED_ENTITIES =
             "the persistence context has entities that were loaded before the lock was acquired. JPA does not"
                     + " reload them, so changing one can overwrite the previous holder's update. " + LOCK_OUTERMOST
@@ -36,18 +40,14 @@ public final class StaleReads {
                     + " its session cache, so the method can overwrite the previous holder's update. " + LOCK_OUTERMOST
                     + ". At READ COMMITTED, you can set mybatis.configuration.local-cache-scope=statement instead";
 
-    private record Caller(MethodLog method, @Nullable TransactionManager manager) {}
+    /** The manager is null for a session without a transaction. */
+    private record DefaultLevel(MethodLog method, @Nullable TransactionManager manager) {}
 
-    /** The callers whose default isolation level is known. Most drivers send a query to find it. */
-    private final Set<Caller> checked = ConcurrentHashMap.newKeySet();
+    /** The default isolation levels that have been read. Most drivers send a query to find one. */
+    private final Set<DefaultLevel> checked = ConcurrentHashMap.newKeySet();
 
     /** Takes the resources of the transaction that the method is about to suspend, together with its MyBatis sessions. */
-    public void warn(MethodLog log, LockScope scope, List<Object> suspended) {
-        for (OpenTransaction transaction : OpenTransaction.active()) {
-            if (OptionalLibraries.JDBC && transaction.keeps(scope) && revealsSnapshot(log, transaction)) {
-                log.warnOfStaleReads(SNAPSHOT);
-            }
-        }
+    public void warnOfCaches(MethodLog log, List<Object> suspended) {
         if (OptionalLibraries.HIBERNATE && PersistenceContexts.haveEntities(suspended)) {
             log.warnOfStaleReads(LOADED_ENTITIES);
         }
@@ -56,24 +56,39 @@ public final class StaleReads {
         }
     }
 
-    /** Returns whether the transaction runs at REPEATABLE READ. A default level is reported only for the first call. */
-    private boolean revealsSnapshot(MethodLog log, OpenTransaction transaction) {
-        Integer declared = transaction.declaredIsolation();
-        if (declared != null) {
-            return declared == Connection.TRANSACTION_REPEATABLE_READ;
+    /** Warns if the call joins a database transaction at REPEATABLE READ. */
+    public void warnOfSnapshots(MethodLog log, LockScope scope) {
+        for (OpenTransaction transaction : OpenTransaction.active()) {
+            if (!OptionalLibraries.JDBC || !transaction.keeps(scope)) {
+                continue;
+            }
+            Integer declared = transaction.declaredIsolation();
+            if (declared == null) {
+                checkOnce(new DefaultLevel(log, transaction.manager()), connectionOf(transaction), SNAPSHOT);
+            } else if (declared == Connection.TRANSACTION_REPEATABLE_READ) {
+                log.warnOfStaleReads(SNAPSHOT);
+            }
         }
-        Caller caller = new Caller(log, transaction.manager());
-        Connection connection = checked.contains(caller) ? null : connectionOf(transaction);
-        if (connection == null) {
-            return false;
+        if (OptionalLibraries.HIBERNATE && !TransactionSynchronizationManager.isActualTransactionActive()) {
+            for (Object resource :
+                    TransactionSynchronizationManager.getResourceMap().values()) {
+                checkOnce(new DefaultLevel(log, null), PersistenceContexts.heldConnection(resource), SESSION_SNAPSHOT);
+            }
+        }
+    }
+
+    private void checkOnce(DefaultLevel level, @Nullable Connection connection, String warning) {
+        if (connection == null || checked.contains(level)) {
+            return;
         }
         try {
-            int level = connection.getTransactionIsolation();
-            checked.add(caller);
-            return level == Connection.TRANSACTION_REPEATABLE_READ;
+            if (!connection.getAutoCommit()
+                    && connection.getTransactionIsolation() == Connection.TRANSACTION_REPEATABLE_READ) {
+                level.method().warnOfStaleReads(warning);
+            }
+            checked.add(level);
         } catch (SQLException brokenTransaction) {
             // The transaction's next statement reports the failure, and the next call repeats the check.
-            return false;
         }
     }
 
