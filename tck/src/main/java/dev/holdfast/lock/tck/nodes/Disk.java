@@ -24,10 +24,11 @@ import java.util.stream.Stream;
  */
 final class Disk implements AutoCloseable {
     /**
-     * EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH. Perl is the only way to issue an ioctl on a minimal Debian.
+     * Kills the given processes, and then issues EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH. Perl is the only way
+     * to issue an ioctl on a minimal Debian.
      */
     private static final String SHUT_DOWN =
-            "$how = pack('I', 2); open(F, '<', $ARGV[0]) or die $!; ioctl(F, 0x8004587d, $how) or die $!";
+            "$how = pack('I', 2); open(F, '<', shift) or die $!; kill('KILL', @ARGV); ioctl(F, 0x8004587d, $how) or die $!";
 
     static final String REMOTE_ENGINE = "it needs Linux with a local Docker engine; run the tests on the engine's host";
 
@@ -108,16 +109,24 @@ final class Disk implements AutoCloseable {
         Host.run("sync", "-f", directory.toString());
     }
 
-    /** Cuts the power; no further write reaches the disk. */
-    void losePower() throws IOException {
+    /**
+     * Cuts the power; no further write reaches the disk.
+     *
+     * @param server the process that loses power too, with its descendants. It must die first, because an fsync that
+     *     the shutdown interrupts can report success, and a correct server would then confirm a lost write.
+     */
+    void losePower(ProcessHandle server) throws IOException {
         losses++;
         // Each loss has a new file, because ext4 flushes a file that was truncated and rewritten when it is closed.
         write("unsynced-" + losses, false);
-        Host.run(
+        List<String> command = new ArrayList<>(List.of(
                 "perl",
                 "-e",
                 SHUT_DOWN,
-                directory.resolve(MARKER_FILE + "-synced").toString());
+                directory.resolve(MARKER_FILE + "-synced").toString()));
+        Stream.concat(Stream.of(server), server.descendants())
+                .forEach(process -> command.add(Long.toString(process.pid())));
+        Host.run(command.toArray(String[]::new));
         shutDown = true;
     }
 

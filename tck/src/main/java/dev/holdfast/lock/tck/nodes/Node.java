@@ -304,12 +304,14 @@ public final class Node implements ServerNode, AutoCloseable {
     @Override
     public void losePower() throws IOException {
         Disk current = requireDisk("losePower");
-        if (!isDiskMounted()) {
+        ProcessHandle server =
+                ProcessHandle.of(container.inspect().getState().getPidLong()).orElse(null);
+        if (server == null || !hasDiskMounted(server)) {
             throw new MissingHook("losePower", Disk.REMOTE_ENGINE);
         }
-        // The server may exit, and lose its bridge address, as soon as its disk fails.
+        // The server loses its bridge address when it exits.
         container.usePublishedAddress();
-        current.losePower();
+        current.losePower(server);
         kill();
     }
 
@@ -371,8 +373,8 @@ public final class Node implements ServerNode, AutoCloseable {
         }
     }
 
-    private boolean isDiskMounted() throws IOException {
-        Path mounts = Path.of("/proc/" + container.inspect().getState().getPidLong() + "/mountinfo");
+    private static boolean hasDiskMounted(ProcessHandle server) throws IOException {
+        Path mounts = Path.of("/proc/" + server.pid() + "/mountinfo");
         return Files.exists(mounts) && Files.readString(mounts).contains(" - ext4 /dev/loop");
     }
 
