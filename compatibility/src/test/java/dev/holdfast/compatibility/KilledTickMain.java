@@ -9,6 +9,7 @@ import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
 import java.io.BufferedReader;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.provider.jdbc.JdbcLockProvider;
@@ -43,7 +44,12 @@ final class KilledTickMain {
                 .redirectErrorStream(true)
                 .start();
         try (BufferedReader output = process.inputReader()) {
-            assertThat(output.lines().filter(line -> line.startsWith("ran ")).findFirst())
+            List<String> lines = new ArrayList<>();
+            assertThat(output.lines()
+                            .peek(lines::add)
+                            .filter(line -> line.startsWith("ran "))
+                            .findFirst())
+                    .as(() -> String.join("\n", lines))
                     .hasValue("ran [1, 1, 1, 1]");
             Wait.pass(Duration.ofSeconds(1));
         } finally {
