@@ -56,7 +56,8 @@ public interface Injection extends AutoCloseable {
      * Injects the fault.
      *
      * @param last the writes that the fault puts at risk; call it exactly once, just before the fault. For a crash, a
-     *     power loss or a failover, it also starts clients that keep acquiring new locks for up to five seconds.
+     *     power loss or a failover, it also starts clients that keep acquiring new locks for up to five seconds. An
+     *     injection that copies the servers' state must therefore stop the servers first.
      */
     void strike(Callable<?> last) throws Exception;
 

@@ -12,6 +12,7 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -57,6 +58,19 @@ final class GrantsInFlight {
                 ctx.log("a client for the grants in flight could not connect: " + e.getMessage());
             }
         });
+    }
+
+    /** The last writes before a fault, which start the calls. An injection that knows when the fault has struck ends them. */
+    record LastWrites(Callable<?> writes, Runnable endCalls) implements Callable<Object> {
+        @Override
+        public Object call() throws Exception {
+            return writes.call();
+        }
+    }
+
+    /** Wraps the argument of {@code Injection.strike}. */
+    LastWrites startedBy(Callable<?> writes) {
+        return new LastWrites(writes, () -> stopped = true);
     }
 
     /** Starts the calls, and returns when they are under way. Each request must have an unused name. */
@@ -112,6 +126,6 @@ final class GrantsInFlight {
 
     void close() throws Exception {
         stopped = true;
-        Parallel.forEach(ctx.clock(), clients, TestClient::close);
+        Parallel.forEach(ctx.clock(), clients, ctx::retire);
     }
 }

@@ -114,7 +114,7 @@ final class InjectionRun {
                 "not proved: the servers show a fault that was not injected yet: %s",
                 injection.name());
         healed.set(false);
-        injection.strike(() -> {
+        injection.strike(inFlight.startedBy(() -> {
             onBareQuorums.addAll(quorums.acquire(leaseTime));
             try {
                 for (String name : heldLocks) {
@@ -136,7 +136,7 @@ final class InjectionRun {
             // This lease ends first and is probed last. If it is still valid then, no other was probed too late.
             held.addAll(earlier);
             return null;
-        });
+        }));
         List<Lease> lastGrants = inFlight.stop();
         assertConclusive(!held.isEmpty(), "Injection.strike did not call its argument: %s", injection.name());
         assertConclusive(
@@ -147,10 +147,11 @@ final class InjectionRun {
         }
         probe(
                 rival,
-                Stream.of(onBareQuorums, lastGrants, held).flatMap(List::stream).toList());
+                lastGrants,
+                Stream.concat(onBareQuorums.stream(), held.stream()).toList());
         heal();
         // A lost node returns by a restart. If that erases a necessary vote, the verdict on restarts says so.
-        probe(rival, held);
+        probe(rival, List.of(), held);
         quorums.close();
         close();
     }
@@ -224,7 +225,9 @@ final class InjectionRun {
     private void close() throws Exception {
         if (!closed.getAndSet(true)) {
             inFlight.close();
-            clients.forEach(TestClient::close);
+            for (TestClient client : clients) {
+                ctx.retire(client);
+            }
             injection.close();
         }
     }
@@ -244,12 +247,17 @@ final class InjectionRun {
     }
 
     /** Probes all locks with a newly opened client and with one that was opened before the fault. */
-    private void probe(TestClient rival, List<Lease> leases) throws Exception {
+    private void probe(TestClient rival, List<Lease> lastGrants, List<Lease> leases) throws Exception {
         long from = ctx.now();
         List<TestClient> contenders = new ArrayList<>();
         tryOpenClient(from).ifPresent(contenders::add);
         clients.addAll(contenders);
         contenders.add(rival);
+        for (Lease lease : lastGrants) {
+            // These leases can refute a claim but prove none, because they may have been granted after the fault.
+            TestClient contender = contenders.get(0);
+            tryUntilResponse(contender, ctx.request(lease.name()), from).lease().ifPresent(contender::release);
+        }
         for (Lease lease : leases) {
             for (TestClient contender : contenders) {
                 probeHeldLock(contender, lease, from);

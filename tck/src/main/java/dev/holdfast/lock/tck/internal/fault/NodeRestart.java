@@ -51,6 +51,10 @@ final class NodeRestart implements Injection {
                 node.kill();
             }
         }
+        if (last instanceof GrantsInFlight.LastWrites writes) {
+            // A client that retries might not notice a quick restart.
+            writes.endCalls().run();
+        }
         down = nodes.stream().noneMatch(ServerNode::answers);
         if (down) {
             Parallel.forEach(clock, nodes, disk == Disk.EMPTY ? ServerNode::restartEmpty : ServerNode::restart);
