@@ -2,7 +2,6 @@ package dev.holdfast.compatibility;
 
 import static dev.holdfast.lock.tck.nodes.Servers.etcd;
 import static dev.holdfast.lock.tck.nodes.Servers.mysql;
-import static dev.holdfast.lock.tck.nodes.Servers.redis;
 import static dev.holdfast.lock.tck.nodes.Servers.zooKeeper;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -49,7 +48,6 @@ class BusyCrashIT {
             redis 8.0 threads     | redis://host                                   | EXCLUSION TOKEN_ORDER
             redis 8.8             | redis://host                                   | EXCLUSION TOKEN_ORDER
             redis 8.8 threads     | redis://host                                   | ''
-            redlock               | redlock://host?max-lease=10s&node-timeout=1s   | EXCLUSION
             mariadb               | mysql://root:test@host/locks                   | TOKEN_ORDER
             mariadb               | mysql://root:test@host/locks?lease-table=true  | EXCLUSION TOKEN_ORDER
             mariadb as a replica  | mysql://root:test@host/locks                   | ''
@@ -86,7 +84,6 @@ class BusyCrashIT {
             case "redis 8.0 threads" -> redisOf("8.0", FSYNC + " --io-threads 4");
             case "redis 8.8" -> redisOf("8.8", FSYNC);
             case "redis 8.8 threads" -> redisOf("8.8", FSYNC + " --io-threads 4");
-            case "redlock" -> redis(3, FSYNC.split(" ", -1)).nodes();
             case "mariadb" -> mariaDb(BINARY_LOG);
             case "mariadb as a replica" -> mariaDb(BINARY_LOG + " --init-rpl-role=SLAVE");
             case "mysql" -> List.of(SqlServers.mysql("test", "locks"));

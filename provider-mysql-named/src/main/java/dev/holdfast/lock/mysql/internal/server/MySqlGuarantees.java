@@ -54,8 +54,7 @@ public final class MySqlGuarantees {
             .toleratedNodeLosses("none")
             .needs(
                     "fencing=counter",
-                    "innodb_flush_log_at_trx_commit 1",
-                    "innodb_flush_log_at_trx_commit 3 instead, if MariaDB has a binary log and recovers as a replica",
+                    "innodb_flush_log_at_trx_commit 1, or 3 if MariaDB has a binary log and recovers as a replica",
                     "sync_binlog 1, or no binary log",
                     "no replication to or from the server",
                     "a disk that keeps acknowledged writes")
