@@ -39,7 +39,7 @@ public interface GuaranteesChecks {
     @ForAdapters
     @WithReaders(gate = {Modes.SHARED_HOLDER, Modes.SHARED_RIVAL})
     default void required_G1_underPowerLoss(CheckContext ctx) throws Exception {
-        FaultScenario.run(ctx, Fault.POWER_LOSS, scenario -> scenario.injectRepeatedly(ctx.rounds(1, 15)));
+        FaultScenario.run(ctx, Fault.POWER_LOSS, scenario -> scenario.injectRepeatedly(ctx.rounds(1, 20)));
     }
 
     @Test
