@@ -65,7 +65,9 @@ class DelayedStartTest {
     @Test
     void aBackendWithoutRetriesGetsNoMark() throws Exception {
         MemoryServer server = MemoryServer.create(time);
-        assertThat(time.run(() -> starts(server, 1100, HOUR) && starts(server, 1100, HOUR)))
+        assertThat(time.run(() -> starts(server, 1100, HOUR))).isTrue();
+        assertThat(time.run(() -> starts(server, 1100, HOUR)))
+                .as("a second delayed instance")
                 .isTrue();
     }
 
