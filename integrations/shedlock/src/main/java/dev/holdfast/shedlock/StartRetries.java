@@ -32,7 +32,7 @@ final class StartRetries {
      */
     private static final Set<String> ON_DISK = Set.of("mysql", "postgresql", "mongodb", "etcd", "zookeeper");
 
-    /** Begins the observation of a Redis server that can lose only its latest writes, because of its I/O threads. */
+    /** The prefix of the Redis provider's observation that only I/O threads keep the server from being durable. */
     private static final String SYNCED_REDIS = "the AOF is synced";
 
     /** A request that changes nothing. */
