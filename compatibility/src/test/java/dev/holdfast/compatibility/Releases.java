@@ -8,8 +8,9 @@ import java.util.List;
 
 /** The released commits, and the CLI jars that {@code compatibility/build-release} builds from them. */
 final class Releases {
-    static final List<String> ALL =
-            List.of("584b18c", "d6de9ce", "1c57a5f", "ae1892e", "40cac1e", "1a5e13c", "738e1f1", "ca11a95", "eb280d6");
+    static final List<String> ALL = List.of(
+            "584b18c", "d6de9ce", "1c57a5f", "ae1892e", "40cac1e", "1a5e13c", "738e1f1", "ca11a95", "eb280d6",
+            "d18fc0d");
     static final String LATEST = ALL.get(ALL.size() - 1);
 
     private Releases() {}
