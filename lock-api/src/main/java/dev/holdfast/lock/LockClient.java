@@ -195,6 +195,9 @@ public final class LockClient implements AutoCloseable {
      * this method throws even though the body succeeded. The same applies if the body outlasted {@link #close()}.
      * An unconfirmed release is not an error; it is retried in the background.
      *
+     * <p><b>Begin and commit a transaction inside the body.</b> If this method is called inside a transaction, as in a
+     * {@code @Transactional} method, the lock is released before the commit. The next holder then reads the old data.
+     *
      * @throws LeaseLostException if the body completed normally but the lease was lost while it ran
      */
     public <X extends Exception> void run(LockRequest request, Body<X> body) throws InterruptedException, X {

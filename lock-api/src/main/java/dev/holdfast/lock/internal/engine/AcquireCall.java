@@ -197,6 +197,9 @@ public final class AcquireCall {
         LeaseHandle handle = engine.handleOf(granted);
         ViewHolds.Holder other;
         try {
+            if (style == Style.BLOCKING || style == Style.VIEW) {
+                engine.reportGrant(handle);
+            }
             other = style == Style.VIEW
                     ? client.views().enter(granted, handle, request.shared())
                     : client.views().earlierHolder(handle);

@@ -35,6 +35,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.GrantObserver;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.Collections;
@@ -42,8 +43,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -64,6 +67,7 @@ public final class LockEngine implements Semaphores.Engine {
     private final ClientState client;
     private final LockTable table;
     private final ListenerRegistry listeners;
+    private final Set<GrantObserver> grantObservers = new CopyOnWriteArraySet<>();
     private final Connector connector;
     private final LockAdmin admin;
     private final Semaphores semaphores;
@@ -415,8 +419,19 @@ public final class LockEngine implements Semaphores.Engine {
 
     /** Adds a listener for the calls that begin from now on. */
     public LockListener.Registration addListener(LockListener listener) {
+        if (listener instanceof GrantObserver observer) {
+            grantObservers.add(observer);
+            return () -> grantObservers.remove(observer);
+        }
         requireOpen();
         return listeners.add(listener);
+    }
+
+    /** Tells the observers of a grant to a blocking call. The caller must give the lock back if this method throws. */
+    public void reportGrant(LeaseHandle handle) {
+        if (!grantObservers.isEmpty()) {
+            grantObservers.forEach(handle::reportGrantTo);
+        }
     }
 
     /** Returns the operator commands. */

@@ -4,7 +4,9 @@ import static dev.holdfast.spring.internal.StarterLog.LOG;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.Require;
+import dev.holdfast.spring.internal.OptionalLibraries;
 import dev.holdfast.spring.internal.connection.HoldfastProperties;
+import dev.holdfast.spring.internal.transaction.EarlyReleases;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +18,10 @@ import org.springframework.core.Ordered;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.util.ClassUtils;
 
-/** Opens each {@link LockClient} bean after database initialization, and makes it enforce {@code holdfast.require}. */
+/**
+ * Opens each {@link LockClient} bean after database initialization, makes it enforce {@code holdfast.require}, and
+ * connects it to {@link EarlyReleases}.
+ */
 public final class LockClientStartup implements InstantiationAwareBeanPostProcessor, PriorityOrdered {
     public static final String DATABASE_INITIALIZED = "holdfastDatabaseInitialized";
 
@@ -25,6 +30,7 @@ public final class LockClientStartup implements InstantiationAwareBeanPostProces
 
     private final ConfigurableListableBeanFactory beans;
     private final HoldfastProperties properties;
+    private final @Nullable EarlyReleases earlyReleases = OptionalLibraries.TRANSACTIONS ? new EarlyReleases() : null;
 
     public LockClientStartup(ConfigurableListableBeanFactory beans, HoldfastProperties properties) {
         this.beans = beans;
@@ -73,6 +79,9 @@ public final class LockClientStartup implements InstantiationAwareBeanPostProces
                 // Spring does not destroy a bean whose creation fails.
                 client.close();
                 throw e;
+            }
+            if (earlyReleases != null) {
+                client.addListener(earlyReleases);
             }
         }
         return bean;

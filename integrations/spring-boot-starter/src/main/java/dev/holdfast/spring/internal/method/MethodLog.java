@@ -3,6 +3,7 @@ package dev.holdfast.spring.internal.method;
 import static dev.holdfast.spring.internal.StarterLog.LOG;
 
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.spring.internal.StarterLog;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.Set;
@@ -38,14 +39,11 @@ public final class MethodLog {
     /** Logs a constant text once, on a logger that the application can silence for this method alone. */
     public void warnOfStaleReads(String problem) {
         if (warned.add(problem)) {
-            // Spring Boot drops a dollar sign from the name of a property.
-            String logger = LOG.getName() + ".stale-reads." + method.replace('$', '.');
-            System.getLogger(logger)
-                    .log(
-                            System.Logger.Level.WARNING,
-                            "@DistributedLock on " + method + ": " + problem + ". If the method is safe, as with one"
-                                    + " atomic UPDATE, set logging.level." + logger + "=error. This warning is logged"
-                                    + " once per method");
+            StarterLog.warnOfMethod(
+                    "stale-reads",
+                    method,
+                    "@DistributedLock on " + method + ": " + problem
+                            + ". If the method is safe, as with one atomic UPDATE");
         }
     }
 

@@ -63,6 +63,7 @@ final class GroupRound {
                 throwIfGrantWasRefused();
                 return false;
             }
+            engine.reportGrant(engine.handleOf(lease.get()));
             leases.add(lease.get());
             engine.handleOf(lease.get()).logGrant(startedAt);
         }

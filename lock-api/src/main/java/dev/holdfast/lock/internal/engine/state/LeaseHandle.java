@@ -10,6 +10,7 @@ import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import dev.holdfast.lock.spi.LeaseSource;
+import dev.holdfast.lock.spi.support.GrantObserver;
 import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.lang.ref.Reference;
 import java.time.Duration;
@@ -67,6 +68,18 @@ public final class LeaseHandle implements LeaseSource {
     public void logGrant(long startedAt) {
         if (!reentry) {
             ActivityLog.acquired(lock, startedAt);
+        }
+    }
+
+    /** Reports the grant, unless it is of a kind that {@link GrantObserver#granted} leaves out. */
+    public void reportGrantTo(GrantObserver observer) {
+        RequestSpec request = lock.attempt().caller().request();
+        if (!reentry
+                && !isShared()
+                && request.permits() <= 1
+                && request.minimumHoldNanos() == 0
+                && !(owner instanceof ThreadOwner)) {
+            observer.granted(name(), () -> lock.wasReleased() && lock.wasDelivered());
         }
     }
 
