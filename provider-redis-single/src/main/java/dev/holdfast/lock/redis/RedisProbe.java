@@ -97,6 +97,10 @@ record RedisProbe(
             NodeConnector connector, RedisKeys keys, ServerInfo server, @Nullable RedisProbe previous, long deadline)
             throws BackendException, InterruptedException {
         String[] parts = RedisReplies.text(runScript(connector, keys, deadline)).split(",", -1);
+        // A loading server reports aof_enabled:0 whatever its setting, and the load can end before the script runs.
+        if ("1".equals(server.info().get("loading"))) {
+            throw RedisErrors.notSent(connector.toString(), "the server was still LOADING its data", null);
+        }
         OptionalLong configSets = count(parts[3]);
         boolean aofComplete = isAofComplete(server.info(), configSets, previous);
         // Behind a proxy, the script sees only one of the shards, so it proves nothing about the others.

@@ -4,16 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Fault;
+import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Safety;
+import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.ResponseProxy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -134,6 +139,44 @@ class RedisProbeIT {
             admin.configSet("appendonly", "yes");
             assertLowered(clients.open(server.uri()), "AOF rewrite");
         }
+    }
+
+    /** The proxy delays the INFO of the loading server, so that the probe's script runs just after the load. */
+    @Test
+    void aProbeOfALoadingServerEndsNoLease() throws Exception {
+        String slowLoad = "--appendonly yes --appendfsync always --rdbcompression no --enable-debug-command yes"
+                + " --key-load-delay 100000 --loading-process-events-interval-bytes 1024";
+        try (TestServer server = TestServer.with(slowLoad.split(" ", -1));
+                ResponseProxy proxy =
+                        new ResponseProxy(InetSocketAddress.createUnresolved("127.0.0.1", server.port()), response -> {
+                            if (response.contains("\nloading:1")) {
+                                finishLoading(server);
+                            }
+                        });
+                LockClient client = clients.open(
+                        "redis://" + LockOptions.show(proxy.address()) + "?require=correctness&operation-timeout=20s");
+                Lease held = client.acquire(LockRequest.of("held").lease(Duration.ofMinutes(5)))) {
+            try (Jedis admin = server.admin()) {
+                admin.sendCommand(() -> RedisScript.utf8("DEBUG"), "POPULATE", "3000", "filler", "1100");
+                admin.bgrewriteaof();
+            }
+            awaitInfo(server, "aof_rewrite_in_progress", "0");
+            server.kill();
+            CompletableFuture<Long> next =
+                    Background.start(() -> client.call(X.waitUpTo(Duration.ofMinutes(1)), Lease::token));
+            server.start();
+
+            assertThat(Clients.soon(next)).isGreaterThan(held.token());
+            assertThat(held.isHeld()).isTrue();
+            assertCorrectness(client);
+        }
+    }
+
+    private static void finishLoading(TestServer server) throws Exception {
+        try (Jedis admin = server.admin()) {
+            admin.configSet("key-load-delay", "0");
+        }
+        awaitInfo(server, "loading", "0");
     }
 
     @Test

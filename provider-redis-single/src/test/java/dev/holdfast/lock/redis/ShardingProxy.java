@@ -1,9 +1,10 @@
 package dev.holdfast.lock.redis;
 
+import static dev.holdfast.lock.testing.redis.ResponseProxy.read;
+
 import dev.holdfast.lock.redis.client.HashSlots;
 import dev.holdfast.lock.testing.Background;
 import java.io.BufferedInputStream;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -93,29 +94,6 @@ final class ShardingProxy implements AutoCloseable {
     private static String call(Socket server, String request, List<String> strings) throws IOException {
         server.getOutputStream().write(request.getBytes(StandardCharsets.ISO_8859_1));
         return read(server.getInputStream(), strings);
-    }
-
-    /** Returns one RESP2 value as it was sent, and collects its bulk strings. */
-    private static String read(InputStream in, List<String> strings) throws IOException {
-        StringBuilder value = new StringBuilder();
-        for (int next = 0; next != '\n'; value.append((char) next)) {
-            next = in.read();
-            if (next < 0) {
-                throw new EOFException();
-            }
-        }
-        char type = value.charAt(0);
-        int size =
-                type == '$' || type == '*' ? Integer.parseInt(value.substring(1).strip()) : -1;
-        if (type == '$' && size >= 0) {
-            String text = new String(in.readNBytes(size + 2), StandardCharsets.ISO_8859_1);
-            strings.add(text.substring(0, size));
-            value.append(text);
-        }
-        for (int i = 0; type == '*' && i < size; i++) {
-            value.append(read(in, strings));
-        }
-        return value.toString();
     }
 
     @Override
