@@ -8,7 +8,8 @@
  * <p><b>Safety.</b> Each operation is one atomic Lua script, and renewals and releases compare the owner ID. Lease
  * validity counts from before the request, so it ends before the key expires unless the server's clock jumps. A
  * restart, a failover or an eviction can lose a key. The client therefore derives its guarantees from a probe, and a
- * script that grants checks that it runs on the probed server.
+ * script that grants checks that it runs on the probed server. A response counts only if it has its request's tag; see
+ * {@code ScriptCall}.
  *
  * <p><b>Classes.</b> Read {@code RedisAcquirer} first, with the resources {@code take.lua} and {@code grant.lua}.
  * {@code RedisBackend} connects these groups:

@@ -31,10 +31,12 @@ class RedisGrantScriptIT {
 
     private static Object acquire(Jedis server, String replicationId) {
         RedisScript script = RedisLayout.HOLDFAST.acquire;
-        return server.eval(
+        // The last argument and the first element of the response are the call's tag.
+        Object tagged = server.eval(
                 new String(script.source(), StandardCharsets.UTF_8),
                 List.of(KEY, COUNTER),
-                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":"));
+                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":", "1"));
+        return ((List<?>) tagged).get(1);
     }
 
     private static String replicationId(Jedis server) {

@@ -254,7 +254,7 @@ class RedisQueueIT {
                     admin.eval(
                             acquire,
                             List.of(KEY, "holdfast:token"),
-                            List.of("", "", "", "id" + i, "30000", "client-" + i, "200", KEY + ":"));
+                            List.of("", "", "", "id" + i, "30000", "client-" + i, "200", KEY + ":", "1"));
                 }
             }
             assertThat(admin.get(KEY).length()).isBetween(4000, 4200);

@@ -97,6 +97,15 @@ public final class RedisErrors {
         return new BackendException(Kind.UNCLEAR, server + failure + "; the outcome is unknown", cause);
     }
 
+    /** Returns the failure of a request that received the response to another one. */
+    public static BackendException wrongResponse(String server, String operation) {
+        return new BackendException(
+                Kind.UNCLEAR,
+                "The connection to " + server + " passed another request's response to " + operation
+                        + "; the outcome is unknown",
+                null);
+    }
+
     /** Returns the failure of a request that was not sent. */
     public static BackendException notSent(String server, String reason, @Nullable Throwable cause) {
         return new BackendException(Kind.UNAVAILABLE, server + ": " + reason, cause);

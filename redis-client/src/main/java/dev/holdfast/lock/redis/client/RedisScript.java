@@ -10,7 +10,7 @@ import java.util.HexFormat;
 
 /**
  * A Lua script, loaded from the resource of the same name in the provider's package or in this one. The script's header
- * describes its keys, arguments and response.
+ * describes its keys, arguments and response. Only a {@link ScriptCall} can run it.
  */
 public final class RedisScript {
     private final String name;
@@ -60,7 +60,7 @@ public final class RedisScript {
         for (String include : includes) {
             text.append(read(anchor, include));
         }
-        return text.append(read(anchor, name)).toString().getBytes(StandardCharsets.UTF_8);
+        return utf8(ScriptCall.TAGGED_SOURCE.formatted(text.append(read(anchor, name))));
     }
 
     private static String read(Class<?> anchor, String name) {
@@ -87,12 +87,12 @@ public final class RedisScript {
     }
 
     /** Returns the number of keys as an EVAL argument. */
-    public byte[] keys() {
+    byte[] keys() {
         return keys;
     }
 
     /** Returns the hexadecimal SHA-1 hash for EVALSHA. */
-    public byte[] sha() {
+    byte[] sha() {
         return sha;
     }
 

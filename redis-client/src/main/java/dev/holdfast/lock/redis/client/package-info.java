@@ -6,7 +6,8 @@
  *
  * <ul>
  *   <li><b>The interface.</b> A provider runs each {@code RedisScript} through a {@code RedisConnector}, which also
- *       subscribes to releases. {@code RedisErrors} classifies failures.
+ *       subscribes to releases. {@code ScriptCall} matches a response to its request, and {@code RedisErrors} classifies
+ *       failures.
  *   <li><b>Logic of both providers.</b> {@code RedisNames} maps locks to keys, {@code Reservations} handles a free lock
  *       that is kept for a waiter, {@code KeyScan} lists locks, and {@code ServerInfo} has the result of a probe.
  *   <li><b>One server.</b> Each library provides a {@code NodeConnector}. In {@code jedis}, start at {@code

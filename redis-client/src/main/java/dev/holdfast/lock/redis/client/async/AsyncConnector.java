@@ -5,6 +5,7 @@ import static dev.holdfast.lock.redis.client.RedisScript.utf8;
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptCall;
 import dev.holdfast.lock.redis.client.ServerInfo;
 import dev.holdfast.lock.redis.client.async.CommandQueue.Request;
 import dev.holdfast.lock.spi.BackendException;
@@ -74,22 +75,22 @@ public final class AsyncConnector implements NodeConnector {
     public Reply run(RedisScript script, long deadline, byte[]... keysAndArguments)
             throws BackendException, InterruptedException {
         return call(shared, deadline, session -> {
-            Request request = session.sendScript(script, false, keysAndArguments);
-            return reply(session, script, keysAndArguments, request, deadline);
+            ScriptCall call = new ScriptCall(script, keysAndArguments);
+            return reply(session, call, session.sendScript(call, false), deadline);
         });
     }
 
-    private Reply reply(CommandSession session, RedisScript script, byte[][] call, Request request, long deadline)
+    private Reply reply(CommandSession session, ScriptCall call, Request request, long deadline)
             throws BackendException, InterruptedException {
         try {
-            return new Reply(Objects.requireNonNull(session.await(request, deadline)), request.sentAt);
+            return session.awaitReply(call, request, deadline);
         } catch (BackendException e) {
             if (!LibraryErrors.hasCode(e, "NOSCRIPT") || Deadlines.hasPassed(time, deadline)) {
                 throw e;
             }
             // The server's script cache was flushed.
-            Request again = session.sendScript(script, true, call);
-            return new Reply(Objects.requireNonNull(session.await(again, deadline)), again.sentAt);
+            ScriptCall again = call.repeated();
+            return session.awaitReply(again, session.sendScript(again, true), deadline);
         }
     }
 
@@ -102,26 +103,26 @@ public final class AsyncConnector implements NodeConnector {
         }
     }
 
-    private List<Outcome> pipeline(CommandSession session, RedisScript script, List<byte[][]> calls, long deadline)
+    private List<Outcome> pipeline(CommandSession session, RedisScript script, List<byte[][]> arguments, long deadline)
             throws BackendException, InterruptedException {
-        List<Request> requests = calls.stream()
-                .map(call -> session.sendScript(script, false, call))
-                .toList();
+        List<ScriptCall> calls = ScriptCall.forEach(script, arguments);
+        List<Request> requests =
+                calls.stream().map(call -> session.sendScript(call, false)).toList();
         try {
-            return awaitAll(session, script, calls, requests, deadline);
+            return awaitAll(session, calls, requests, deadline);
         } finally {
             requests.forEach(session::withdraw);
         }
     }
 
     private List<Outcome> awaitAll(
-            CommandSession session, RedisScript script, List<byte[][]> calls, List<Request> requests, long deadline)
+            CommandSession session, List<ScriptCall> calls, List<Request> requests, long deadline)
             throws BackendException, InterruptedException {
         List<Outcome> outcomes = new ArrayList<>(calls.size());
         while (outcomes.size() < calls.size()) {
             int i = outcomes.size();
             try {
-                outcomes.add(new Outcome(reply(session, script, calls.get(i), requests.get(i), deadline), null));
+                outcomes.add(new Outcome(reply(session, calls.get(i), requests.get(i), deadline), null));
             } catch (BackendException e) {
                 if (isConnectionSpecific(e)) {
                     throw e;

@@ -1,11 +1,12 @@
 package dev.holdfast.lock.redis.client.async;
 
+import dev.holdfast.lock.redis.client.RedisConnector.Reply;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptCall;
 import dev.holdfast.lock.redis.client.async.CommandQueue.Request;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
-import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -18,10 +19,6 @@ import org.jspecify.annotations.Nullable;
 
 /** One connection that all callers share, from the attempt to open it until it is closed. Thread-safe. */
 final class CommandSession {
-
-    private static final byte[] EVAL = "EVAL".getBytes(StandardCharsets.US_ASCII);
-    private static final byte[] EVALSHA = "EVALSHA".getBytes(StandardCharsets.US_ASCII);
-
     private final AsyncServer server;
     private final TimeSource time;
     private final long operationTimeout;
@@ -152,16 +149,10 @@ final class CommandSession {
      *
      * @param withSource whether to send the source in any case
      */
-    Request sendScript(RedisScript script, boolean withSource, byte[][] keysAndArguments) {
-        Request request = new Request(script.toString(), time.nanoTime(), () -> {
-            boolean eval = sentScripts.add(script) || withSource;
-            byte[][] words = new byte[keysAndArguments.length + 3][];
-            words[0] = eval ? EVAL : EVALSHA;
-            words[1] = eval ? script.source() : script.sha();
-            words[2] = script.keys();
-            System.arraycopy(keysAndArguments, 0, words, 3, keysAndArguments.length);
-            return words;
-        });
+    Request sendScript(ScriptCall call, boolean withSource) {
+        RedisScript script = call.script();
+        Request request = new Request(
+                script.toString(), time.nanoTime(), () -> call.command(sentScripts.add(script) || withSource));
         commands.add(List.of(request), script.hasPriority());
         return request;
     }
@@ -212,6 +203,16 @@ final class CommandSession {
             }
             throw failure;
         }
+    }
+
+    /** Waits for the result of a script, and closes the connection if it delivers another request's response. */
+    Reply awaitReply(ScriptCall call, Request request, long deadline) throws BackendException, InterruptedException {
+        Object result = call.resultIn(await(request, deadline));
+        if (result == null) {
+            close();
+            throw RedisErrors.wrongResponse(server.name(), request.operation);
+        }
+        return new Reply(result, request.sentAt);
     }
 
     /** Gives up a connection that a NAT or firewall may have dropped. A short deadline alone is no sign of that. */

@@ -1,7 +1,9 @@
 package dev.holdfast.lock.redis.client.jedis;
 
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptCall;
 import java.net.SocketTimeoutException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -45,16 +47,16 @@ public final class JedisConnection {
     }
 
     /** Builds EVAL with the script's source, or EVALSHA with its hash. */
-    static CommandArguments scriptCommand(RedisScript script, boolean withSource, byte[]... keysAndArguments) {
+    static CommandArguments scriptCommand(ScriptCall call, boolean withSource) {
+        byte[][] words = call.command(withSource);
         // Jedis 5 lacks the typed overloads of CommandArguments.add.
         return new CommandArguments(withSource ? Command.EVAL : Command.EVALSHA)
-                .addObjects(withSource ? script.source() : script.sha(), script.keys())
-                .addObjects((Object[]) keysAndArguments);
+                .addObjects((Object[]) Arrays.copyOfRange(words, 1, words.length));
     }
 
     /** Returns an upper bound of the bytes that EVALSHA with these arguments needs on the wire. */
     static int encodedSize(byte[][] arguments) {
-        int bytes = 100;
+        int bytes = 130;
         for (byte[] argument : arguments) {
             bytes += argument.length + 10;
         }

@@ -3,6 +3,7 @@ package dev.holdfast.lock.redis.client.jedis;
 import dev.holdfast.lock.redis.client.NodeConnector;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptCall;
 import dev.holdfast.lock.redis.client.ServerInfo;
 import dev.holdfast.lock.redis.client.async.Subscriber;
 import dev.holdfast.lock.spi.BackendException;
@@ -96,9 +97,15 @@ public final class JedisConnector implements NodeConnector {
         return priority ? source::borrowWithPriority : source::borrow;
     }
 
-    private Reply evaluate(JedisConnection connection, RedisScript script, boolean withSource, byte[][] arguments) {
+    private Reply evaluate(JedisConnection connection, RedisScript script, boolean withSource, byte[][] arguments)
+            throws BackendException {
+        ScriptCall call = new ScriptCall(script, arguments);
         long sentAt = time.nanoTime();
-        return new Reply(connection.execute(JedisConnection.scriptCommand(script, withSource, arguments)), sentAt);
+        Object result = call.resultIn(connection.execute(JedisConnection.scriptCommand(call, withSource)));
+        if (result == null) {
+            throw RedisErrors.wrongResponse(source.server(), script.toString());
+        }
+        return new Reply(result, sentAt);
     }
 
     @Override

@@ -195,6 +195,10 @@ final class PipelineQueue {
         conflict = error;
     }
 
+    String server() {
+        return server;
+    }
+
     /** Removes the request that a response belongs to; returns null if there is none. */
     @Nullable
     PipelinedRequest takeOldest() {

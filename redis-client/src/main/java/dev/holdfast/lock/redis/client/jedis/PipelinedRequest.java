@@ -1,6 +1,7 @@
 package dev.holdfast.lock.redis.client.jedis;
 
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptCall;
 import dev.holdfast.lock.spi.BackendException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,8 @@ public final class PipelinedRequest {
     private final Command command;
     private Supplier<byte[][]> arguments;
     private ResponseHandler callback;
+    /** The latest transmission of the script, until the request completes. */
+    private volatile @Nullable ScriptCall call;
 
     volatile State state = State.QUEUED;
 
@@ -112,7 +115,16 @@ public final class PipelinedRequest {
         }
         withSource |= connection.firstUse(script);
         encodedSize += withSource ? script.source().length : 0;
-        return JedisConnection.scriptCommand(script, withSource, values);
+        ScriptCall sent = new ScriptCall(script, values);
+        call = sent;
+        return JedisConnection.scriptCommand(sent, withSource);
+    }
+
+    /** Returns the result in a response, or null if that belongs to another request. Only a script can tell. */
+    @Nullable
+    Object resultIn(Object response) {
+        ScriptCall sent = call;
+        return sent == null ? response : sent.resultIn(response);
     }
 
     /** Runs the callback, and drops the references to it and the arguments, because callers may keep the request. */
@@ -121,6 +133,7 @@ public final class PipelinedRequest {
         ResponseHandler receiver = callback;
         callback = ResponseHandler.NONE;
         arguments = PipelinedRequest::noArguments;
+        call = null;
         receiver.completed(response, failure);
     }
 

@@ -1,5 +1,6 @@
 package dev.holdfast.lock.redis.client.jedis;
 
+import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.jedis.PipelinedRequest.State;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -17,7 +18,7 @@ final class ResponseReader {
         RESPONSE,
         ERROR,
         MESSAGE,
-        /** A response that belongs to no request. The connection is unusable. */
+        /** A response that does not belong to the oldest request. The connection is unusable. */
         UNEXPECTED
     }
 
@@ -53,7 +54,12 @@ final class ResponseReader {
         if (request == null) {
             return Received.UNEXPECTED;
         }
-        request.complete(State.RESPONDED, response, null);
+        Object result = request.resultIn(response);
+        if (result == null) {
+            request.complete(State.UNKNOWN, null, RedisErrors.wrongResponse(queue.server(), request.toString()));
+            return Received.UNEXPECTED;
+        }
+        request.complete(State.RESPONDED, result, null);
         return Received.RESPONSE;
     }
 }

@@ -7,14 +7,13 @@ import dev.holdfast.lock.redis.client.RedisConnector.Outcome;
 import dev.holdfast.lock.redis.client.RedisConnector.Reply;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.redis.client.ScriptCall;
 import dev.holdfast.lock.redis.client.ScriptRunner;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.TimeSource;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.stream.Stream;
 
 /** Runs scripts on one server, preceded by ASKING or followed by WAIT where that is needed. */
 record NodeScripts(ReplicaWait replicas, TimeSource time) {
@@ -97,22 +96,23 @@ record NodeScripts(ReplicaWait replicas, TimeSource time) {
             commands.add(command("ASKING"));
         }
         int first = commands.size();
-        for (byte[][] call : calls) {
-            commands.add(evaluation(script, load && commands.size() == first, call));
+        List<ScriptCall> sent = ScriptCall.forEach(script, calls);
+        for (ScriptCall call : sent) {
+            commands.add(call.command(load && commands.size() == first));
         }
         long sentAt = time.nanoTime();
         List<?> responses = replicas.awaited(node, script, deadline) == 0
                 ? node.exchange(script.toString(), commands, script.hasPriority(), deadline)
                 : replicas.exchange(node, script, commands, deadline);
-        return responses.subList(first, first + calls.size()).stream()
-                .map(value -> new Reply(value, sentAt))
-                .toList();
-    }
-
-    private static byte[][] evaluation(RedisScript script, boolean withSource, byte[][] call) {
-        byte[][] head = {
-            command(withSource ? "EVAL" : "EVALSHA")[0], withSource ? script.source() : script.sha(), script.keys()
-        };
-        return Stream.concat(Arrays.stream(head), Arrays.stream(call)).toArray(byte[][]::new);
+        List<Reply> replies = new ArrayList<>();
+        for (ScriptCall call : sent) {
+            Object result = call.resultIn(responses.get(first + replies.size()));
+            if (result == null) {
+                node.reconnect();
+                throw RedisErrors.wrongResponse(node.toString(), script.toString());
+            }
+            replies.add(new Reply(result, sentAt));
+        }
+        return replies;
     }
 }

@@ -158,10 +158,14 @@ public final class ReplicaWait {
         }
         all.addAll(waits(script, awaited, TimeUnit.NANOSECONDS.toMillis(deadline - sentAt)));
         List<?> responses = send(node, script, all, deadline);
+        if (!(responses.get(all.size() - 1) instanceof Long count)) {
+            node.reconnect();
+            throw RedisErrors.wrongResponse(node.toString(), "WAIT");
+        }
         if (readsReplicas) {
             primary.auto.replicas().received(responses.get(commands.size()), sentAt);
         }
-        int acknowledged = Queries.integer(responses.get(all.size() - 1));
+        int acknowledged = count.intValue();
         if (acknowledged >= awaited && replicas == AUTO) {
             primary.auto.checkAcknowledged(node, script, sentAt, deadline);
         }
