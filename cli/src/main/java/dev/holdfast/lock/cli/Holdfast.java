@@ -5,7 +5,6 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.cli.demo.DemoException;
 import dev.holdfast.lock.cli.text.LibraryLog;
 import dev.holdfast.lock.cli.text.NativeText;
-import dev.holdfast.lock.cli.text.Redaction;
 import dev.holdfast.lock.cli.text.Text;
 import dev.holdfast.lock.cli.text.Version;
 import java.io.OutputStream;
@@ -17,11 +16,13 @@ import java.util.Objects;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The entry point of the {@code holdfast} command, which registers the subcommands and reports their failures. */
@@ -60,6 +61,8 @@ public final class Holdfast {
                 .addSubcommand(new ReleaseCommand(System.in, out, UriArgument::openToInspect))
                 .addSubcommand(new RaiseTokensCommand(out, err, LockProviders::open))
                 .addSubcommand(new TckCommand())
+                .addSubcommand(new CommandLine.HelpCommand())
+                .addSubcommand(new VersionCommand())
                 .setOut(out)
                 .setErr(err)
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -75,24 +78,11 @@ public final class Holdfast {
                 });
     }
 
-    /** Names a stray argument by its position, because it may be a password, or the rest of one after a space. */
     private static String describe(ParameterException e, List<String> arguments) {
-        if (!(e instanceof UnmatchedArgumentException stray)
-                || stray.getUnmatched().isEmpty()) {
-            return Text.safe(String.valueOf(e.getMessage()));
-        }
-        String first = stray.getUnmatched().get(0);
-        // If the word occurs twice, an unknown option is its first occurrence, and a surplus argument its last.
-        int position = 1 + (stray.isUnknownOption() ? arguments.indexOf(first) : arguments.lastIndexOf(first));
-        if (stray.isUnknownOption()) {
-            String before = String.join(" ", arguments.subList(0, Math.max(0, position - 1)));
-            boolean harmless =
-                    first.matches("--[a-z-]+") && Redaction.of(before).equals(before);
-            return "argument " + position + " is an unknown option" + (harmless ? ": " + first : "");
-        }
-        List<String> meant = stray.getSuggestions();
-        return "argument " + position + " is unexpected"
-                + (meant.isEmpty() ? "" : ". Did you mean " + String.join(" or ", meant) + "?");
+        return e instanceof UnmatchedArgumentException stray
+                        && !stray.getUnmatched().isEmpty()
+                ? StrayArgument.describe(stray, arguments)
+                : Text.safe(String.valueOf(e.getMessage()));
     }
 
     private int execute(ParseResult parsed) {
@@ -136,6 +126,17 @@ public final class Holdfast {
         }
         err.flush();
         return CommandLine.ExitCode.SOFTWARE;
+    }
+
+    @Command(name = "version", mixinStandardHelpOptions = true, description = "Prints the version, like --version.")
+    private static final class VersionCommand implements Runnable {
+        @Spec
+        private CommandSpec spec = CommandSpec.create();
+
+        @Override
+        public void run() {
+            spec.root().commandLine().printVersionHelp(spec.commandLine().getOut());
+        }
     }
 
     /** Always writes UTF-8, because a machine without a locale would print question marks. */

@@ -60,6 +60,8 @@ class UsageErrorsTest {
     @ValueSource(
             strings = {
                 "%",
+                "help %",
+                "version %",
                 "tck %",
                 "list --format % memory:",
                 "list --name n --permits % memory:",
@@ -104,7 +106,6 @@ class UsageErrorsTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "lst memory:|argument 1 is unexpected. Did you mean list",
                 "guarantees --formt json|argument 2 is an unknown option: --formt",
                 "tck --uri memory: --provider /no//such.jar|--provider names a missing file",
                 "list memory: --password x|argument 3 is an unknown option",
@@ -117,6 +118,42 @@ class UsageErrorsTest {
             })
     void theMessageStillLocatesTheMistake(String command, String message) {
         assertThat(ChildJvm.inThisJvm(command.split(" ")).err()).contains(message);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "lsit redis://h|argument 1 is unexpected: lsit. Did you mean list?",
+                "lst redis://app:hush@h|: lst. Did you mean list?",
+                "raise --above 1 redis://h|: raise. Did you mean raise-tokens?",
+                "status redis://h|: status.",
+                "-v|argument 1 is an unknown option: -v. Did you mean --version?",
+                "help lsit|'lsit'",
+                "list redis://h --json|argument 3 is an unknown option: --json.",
+                "list redis://app:hush@h --json|: --json.",
+                "list --json redis://h?password=hush|: --json.",
+                "list redis://h orders|argument 3 is unexpected: orders.",
+                "list redis://h --password=hush|: --password.",
+                "list redis://h -phush|: -p***.",
+                "run --name a:b --wiat=5s redis://h -- true|: --wiat. Did you mean --wait?",
+                "run --name n redis://h --holdAtLeast 5s -- true|: --holdAtLeast. Did you mean --hold-at-least?",
+                "run --name n redis://h -w 5 -- true|: -w. Did you mean --wait?",
+                "run --name n redis://h ls -l|: -l. Put -- before the program",
+                "tck --uri memory: --provider target//missing.jar|missing file: target//missing.jar"
+            })
+    void aMistakeWithoutASecretIsNamed(String command, String message) {
+        ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
+        assertThat(result.err()).contains(message).doesNotContain("hush");
+        assertThat(result.exit()).isEqualTo(2);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"help, --help", "help run, run --help", "version, --version"})
+    void helpAndVersionAreCommandsToo(String command, String option) {
+        ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
+        assertThat(result.out()).isNotBlank();
+        assertThat(result).isEqualTo(ChildJvm.inThisJvm(option.split(" ")));
     }
 
     @ParameterizedTest

@@ -8,11 +8,22 @@ import java.util.regex.Pattern;
  * password that is not percent-encoded can contain any character.
  */
 public final class Redaction {
-    /** Matches the start of a URI's login, the colon of a login without a scheme, or the name of a secret option. */
-    private static final Pattern BEFORE_SECRET = Pattern.compile(
-            "(?i):?//|:(?=\\S{0,500}@)|(pass|pwd|secret|token|credential|key|properties)[\\w.-]{0,40}=");
+    private static final Pattern SECRET_OPTION =
+            Pattern.compile("(?i)(pass|pwd|secret|token|credential|key|properties)[\\w.-]{0,40}=");
+
+    /**
+     * Matches the start of a URI's login, the colon of a login without a scheme, or the name of a secret option. Without a
+     * scheme, two slashes count only before a login or a query, because a file's path can have them too.
+     */
+    private static final Pattern BEFORE_SECRET =
+            Pattern.compile("(?s)://|//(?=[^/\\s]{0,500}:|.{0,500}[@?])|:(?=\\S{0,500}@)|" + SECRET_OPTION.pattern());
 
     private Redaction() {}
+
+    /** Returns whether the text has an option such as {@code password=}. */
+    public static boolean namesSecret(String text) {
+        return SECRET_OPTION.matcher(text).find();
+    }
 
     public static String of(String text) {
         Matcher start = BEFORE_SECRET.matcher(text);

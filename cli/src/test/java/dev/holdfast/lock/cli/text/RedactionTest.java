@@ -22,6 +22,8 @@ class RedactionTest {
                 "redis://h?password=a@hush",
                 "--password=a&b'c hush",
                 "user:hush@host",
+                "redis//user:hush",
+                "//h?auth=hush",
                 "two: redis://a:hush@h and //b:hush@h"
             })
     void masksSecrets(String text) {
