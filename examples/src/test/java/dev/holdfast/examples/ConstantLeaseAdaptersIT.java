@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.UUID;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -105,6 +106,18 @@ class ConstantLeaseAdaptersIT {
                 .hasMessageFindingMatch("FAILED: +" + condition);
     }
 
+    /** Eight refusals in a row would outlast the leases that can prove exclusion. The lease allows for a slow restart. */
+    @Test
+    void slowRefusalsLeaveTimeToTestACrash() throws Exception {
+        System.setProperty(ONLY, "G1_underServerRestart");
+        try (Servers durable = Servers.redis(1, "--appendonly", "yes", "--appendfsync", "always")) {
+            assertThat(AdapterTck.of("slow-refusal", durable.nodes(), SlowToRefuse.class)
+                            .lease(Duration.ofSeconds(8))
+                            .verify())
+                    .containsPattern("passed: [^:]*server crash");
+        }
+    }
+
     @Test
     void lockThatNeverExpiresGetsOneMessage() {
         assertThatThrownBy(AdapterTck.of("no-expiry", server(), Buggy.class, "no-expiry")::verify)
@@ -133,6 +146,21 @@ class ConstantLeaseAdaptersIT {
         @Override
         public void close() {
             lock.close();
+        }
+    }
+
+    static final class SlowToRefuse extends Constant {
+        SlowToRefuse(InetSocketAddress server) {
+            super(server);
+        }
+
+        @Override
+        public boolean tryLock(String name, String owner, Duration lease) {
+            boolean granted = lock.tryLock(name, owner, lease);
+            if (!granted) {
+                LockSupport.parkNanos(Duration.ofMillis(1100).toNanos());
+            }
+            return granted;
         }
     }
 

@@ -89,8 +89,23 @@ final class LeaseSaboteurs {
         }
     }
 
+    /** Adds each renewal to the remaining time, so that the lock of a long-lived holder outlasts it by many leases. */
+    static final class AddedRenewals extends BackendInterceptor {
+        @Override
+        HoldState renew(Held held, Duration lease, long deadline) throws BackendException, InterruptedException {
+            Duration total = lease.multipliedBy(held.renewals() + 2L);
+            Duration remaining = total.minusNanos(held.client.time.nanoTime() - held.since);
+            return super.renew(held, Collections.max(List.of(remaining, lease)), deadline);
+        }
+    }
+
     static List<Saboteur> all() {
         return List.of(
+                Saboteur.of(
+                        "adds a renewal to the remaining time",
+                        AddedRenewals::new,
+                        "its holder died",
+                        "L8_deadHolderBlocksForItsLeaseOnly"),
                 Saboteur.of(
                         "expires leases in batches",
                         BatchedExpiry::new,

@@ -3,6 +3,8 @@ package dev.holdfast.lock.tck.internal.checks;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.ForAdapters;
@@ -20,6 +22,7 @@ import dev.holdfast.lock.tck.process.TakerProcess;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -45,7 +48,7 @@ public interface EnvironmentChecks {
         ctx.conditions().recordInjection(Condition.CLIENT_SETTINGS);
         ctx.log("P runs with " + settings);
         TestClient a = Clients.connected(ctx, Clients.LONG_TIMEOUT);
-        String suffix = "-Ii-\u00e9";
+        String suffix = hardestSuffix(ctx, a);
 
         // A long lease, where the backend offers one, so that the slow start of a process cannot end it.
         Duration lease = ctx.requestWithTripleLease("any").lease();
@@ -63,6 +66,25 @@ public interface EnvironmentChecks {
                 "P was granted %s while %s holds it",
                 held.name(),
                 a);
+    }
+
+    /** Returns an ending for names that locales and charsets treat differently. Only a provider must accept any (M1). */
+    private static String hardestSuffix(CheckContext ctx, TestClient client) throws InterruptedException {
+        for (String suffix : List.of("-Ii-\u00e9", "-Ii", "-i")) {
+            if (!ctx.isAdapter() || accepts(client, ctx.request(ctx.newLockName() + suffix))) {
+                return suffix;
+            }
+            ctx.log("the adapter does not accept a name that ends with " + suffix);
+        }
+        return "";
+    }
+
+    private static boolean accepts(TestClient client, LockRequest request) throws InterruptedException {
+        try {
+            return client.tryAcquire(request).map(client::release).isPresent();
+        } catch (LockUnavailableException | IllegalArgumentException rejected) {
+            return false;
+        }
     }
 
     /** Returns JVM options that differ from this JVM's. Turkish has unusual case rules and a decimal comma. */

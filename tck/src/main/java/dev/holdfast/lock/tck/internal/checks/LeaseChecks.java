@@ -31,6 +31,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Checks how long the server keeps a lock, and how leases are rounded and ended. */
 public interface LeaseChecks {
@@ -245,6 +246,7 @@ public interface LeaseChecks {
     @Rule("L8")
     @Title("An unreachable holder blocks others only until its lease expires")
     @Under(Condition.CLIENT_PARTITION)
+    @Timeout(300)
     default void required_L8_deadHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
         boolean useDefaultLease = ctx.clock().isVirtual() || ctx.rounds(0, 1) == 1;
         TestClient a = ctx.newImpatientClient().warmUp();
@@ -255,6 +257,8 @@ public interface LeaseChecks {
         Lease held = a.assertAcquires(
                 useDefaultLease && ctx.effective().hold() != HoldModel.SESSION ? LockRequest.of(x) : ctx.request(x));
         Duration bound = useDefaultLease ? ctx.effective().orphanBound() : ctx.serverExpiry();
+        // Renewals that add to the remaining time, instead of restarting it, now leave more than a lease.
+        ctx.sleep(held.duration().multipliedBy(2));
         ctx.log("A dies holding " + Describe.lease(held));
         a.partition();
         b.assertAcquiresWithin(

@@ -13,6 +13,7 @@ import dev.holdfast.lock.tck.Injection;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
+import dev.holdfast.lock.tck.internal.fixture.Parallel;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
@@ -253,11 +254,15 @@ final class InjectionRun {
         tryOpenClient(from).ifPresent(contenders::add);
         clients.addAll(contenders);
         contenders.add(rival);
-        for (Lease lease : lastGrants) {
-            // These leases can refute a claim but prove none, because they may have been granted after the fault.
-            TestClient contender = contenders.get(0);
-            tryUntilResponse(contender, ctx.request(lease.name()), from).lease().ifPresent(contender::release);
-        }
+        // These leases can refute a claim but prove none, because they may have been granted after the fault. Probing
+        // them one by one could outlast the leases that can prove it.
+        TestClient first = contenders.get(0);
+        Parallel.forEach(
+                ctx.clock(),
+                lastGrants,
+                lease -> tryUntilResponse(first, ctx.request(lease.name()), from)
+                        .lease()
+                        .ifPresent(first::release));
         for (Lease lease : leases) {
             for (TestClient contender : contenders) {
                 probeHeldLock(contender, lease, from);
