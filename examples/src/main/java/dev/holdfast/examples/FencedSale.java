@@ -74,15 +74,21 @@ public final class FencedSale {
                         fenced ? TransactionFence.claim(locks, lease, database, Duration.ofSeconds(10)) : null;
                 Connection connection = database.getConnection()) {
             connection.setAutoCommit(false);
-            JdbcTemplate transaction = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
-            int stock = stock(transaction);
-            afterRead.run(lease);
-            transaction.update("UPDATE chair SET stock = ?", stock - quantity);
-            if (fence != null) {
-                fence.commit(connection);
-            } else {
-                lease.ensureHeld(); // Passes, because no renewal has revealed the loss yet.
-                connection.commit();
+            try {
+                JdbcTemplate transaction = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
+                int stock = stock(transaction);
+                afterRead.run(lease);
+                transaction.update("UPDATE chair SET stock = ?", stock - quantity);
+                if (fence != null) {
+                    fence.commit(connection);
+                } else {
+                    lease.ensureHeld(); // Passes, because no renewal has revealed the loss yet.
+                    connection.commit();
+                }
+            } finally {
+                // A pool may lend the connection again as it is, and its next borrower would commit a failed sale.
+                connection.rollback();
+                connection.setAutoCommit(true);
             }
         }
     }

@@ -1,29 +1,40 @@
 package dev.holdfast.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.jdbc.TransactionFence;
 import dev.holdfast.lock.testing.Jvm;
 import java.io.File;
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** Runs the guides' recipes from the text of their pages, on the memory backend. */
 class RecipesTest {
@@ -97,6 +108,83 @@ class RecipesTest {
         }
     }
 
+    @Test
+    void lossDuringTheWorkIsNotRetried() throws Exception {
+        AtomicInteger runs = new AtomicInteger();
+        Callable<Boolean> loseTheLock = () -> {
+            LockStatus held = second.heldLocks().orElseThrow().get(0);
+            runs.incrementAndGet();
+            return second.revoke(held.name(), held.holder().orElseThrow().id());
+        };
+        assertThat(run(sample("operations", "retryLater"), loseTheLock, first)).isZero();
+        assertThat(runs).hasValue(1);
+    }
+
+    @Test
+    void busyLockIsRetried() throws Exception {
+        AtomicInteger runs = new AtomicInteger();
+        try (Lease busy = second.acquire(LockRequest.of("nightly-report"))) {
+            assertThat(run(sample("operations", "retryLater"), runs::incrementAndGet, first))
+                    .isOne();
+        }
+        assertThat(runs).hasValue(0);
+    }
+
+    static Stream<Arguments> fencedSales() {
+        return Stream.concat(Markdown.blocks(), Javadoc.examples())
+                .filter(block -> block.text().contains("fence.commit("))
+                .flatMap(
+                        block -> Stream.of(new SQLException("the sale fails"), new StackOverflowError("the sale fails"))
+                                .map(failure -> Arguments.of(block, failure)));
+    }
+
+    /** Tomcat JDBC lends a returned connection as it is, with its mode and its open transaction. */
+    @ParameterizedTest
+    @MethodSource("fencedSales")
+    void fencedSaleLeavesNothingOnItsConnection(Markdown.Block sample, Throwable failure) throws Exception {
+        String source = """
+                import dev.holdfast.lock.*;
+                import dev.holdfast.lock.jdbc.*;
+                import java.sql.*;
+                import java.time.Duration;
+                import static java.time.Duration.*;
+                public class Sale {
+                    static Throwable failure;
+                    static void sell(Connection connection, int sku) throws SQLException {
+                        connection.createStatement().execute("INSERT INTO log VALUES ('" + (failure == null ? "sale" : "failed sale") + "')");
+                        if (failure instanceof SQLException e) throw e;
+                        if (failure instanceof Error e) throw e;
+                    }
+                    public static void run(LockClient locks, javax.sql.DataSource dataSource, Throwable thrown) throws Exception {
+                        failure = thrown;
+                        %s
+                    }
+                }
+                """.formatted(sample.text());
+        var pool = new org.apache.tomcat.jdbc.pool.DataSource();
+        pool.setDriverClassName("org.h2.Driver");
+        pool.setUrl("jdbc:h2:mem:" + UUID.randomUUID());
+        try (URLClassLoader loader = compile("Sale", source)) {
+            Method sell =
+                    loader.loadClass("Sale").getMethod("run", LockClient.class, DataSource.class, Throwable.class);
+            JdbcTemplate pooled = new JdbcTemplate(pool);
+            JdbcTemplate observer = new JdbcTemplate(new DriverManagerDataSource(pool.getUrl()));
+            pooled.execute("CREATE TABLE log (entry VARCHAR(20))");
+            TransactionFence.createTable(pool);
+
+            assertThatThrownBy(() -> sell.invoke(null, first, pool, failure))
+                    .cause()
+                    .isSameAs(failure);
+            sell.invoke(null, first, pool, null);
+            pooled.update("INSERT INTO log VALUES ('auto-commit write')");
+
+            assertThat(observer.queryForList("SELECT entry FROM log", String.class))
+                    .containsExactlyInAnyOrder("sale", "auto-commit write");
+        } finally {
+            pool.close();
+        }
+    }
+
     /** Returns the recipe, and one tick of a scheduler, which accepts no checked exception. */
     private static String scheduledJob() {
         return sample("patterns", "hourly-report") + "((Runnable) job).run();";
@@ -110,13 +198,18 @@ class RecipesTest {
                 .orElseThrow();
     }
 
-    /** Runs the statements on each client in turn, with {@code work} as the method {@code report()}. */
-    private void run(String statements, Callable<?> work, LockClient... clients) throws Exception {
+    /**
+     * Runs the statements on each client in turn, with {@code work} as the method {@code report()}. Returns how often
+     * they called {@code retryLater()}.
+     */
+    private int run(String statements, Callable<?> work, LockClient... clients) throws Exception {
         String source = """
                 import dev.holdfast.lock.*;
                 import java.util.*;
                 import static java.time.Duration.*;
                 public record Recipe(java.util.concurrent.Callable<?> work) {
+                    public static int retries;
+                    void retryLater() { retries++; }
                     void report() {
                         try { work.call(); } catch (Exception e) { throw new AssertionError(e); }
                     }
@@ -129,6 +222,7 @@ class RecipesTest {
             for (LockClient client : clients) {
                 type.getMethod("run", LockClient.class).invoke(recipe, client);
             }
+            return type.getField("retries").getInt(null);
         }
     }
 

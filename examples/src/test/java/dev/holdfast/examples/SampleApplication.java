@@ -69,6 +69,10 @@ public abstract class SampleApplication {
         throw new UnsupportedOperationException();
     }
 
+    protected void retryLater() {
+        throw new UnsupportedOperationException();
+    }
+
     protected void publish(long token) {
         throw new UnsupportedOperationException();
     }

@@ -24,7 +24,8 @@ public final class LeaseLostException extends LockException {
     /**
      * Returns whether work under the lock was committed, so that a retry would repeat it. Only code that observes the
      * transactions can know this, such as the Spring Boot starter's {@code @DistributedLock}. Exceptions from
-     * {@link Lease} and {@link LockClient} always return false.
+     * {@link Lease} and {@link LockClient} always return false, <b>even though {@link LockClient#run} and {@link
+     * LockClient#call} throw after their body has finished</b>. For those exceptions, false does not make a retry safe.
      */
     public boolean isCommitted() {
         return committed;

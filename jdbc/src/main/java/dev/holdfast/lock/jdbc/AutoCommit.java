@@ -26,6 +26,7 @@ final class AutoCommit {
         try (Connection connection = pool.getConnection()) {
             boolean manual = !connection.getAutoCommit();
             if (manual) {
+                // This commits an open transaction. A rollback could undo the pool's setup, such as a search path.
                 connection.setAutoCommit(true);
             }
             try {

@@ -25,13 +25,14 @@ import org.springframework.dao.DataAccessException;
  * try (Lease lease = locks.acquire(LockRequest.of("sku:42"));
  *         TransactionFence fence = TransactionFence.claim(locks, lease, dataSource, Duration.ofSeconds(10));
  *         Connection connection = dataSource.getConnection()) {
+ *     boolean autoCommit = connection.getAutoCommit();
  *     connection.setAutoCommit(false);
  *     try {
  *         sell(connection, 42);       // reads and writes on this connection
  *         fence.commit(connection);   // throws LeaseLostException if another holder has started
- *     } catch (SQLException | RuntimeException e) {
- *         connection.rollback();
- *         throw e;
+ *     } finally {
+ *         connection.rollback();      // undoes a sale that has failed
+ *         connection.setAutoCommit(autoCommit);
  *     }
  * }
  * }</pre>
@@ -49,6 +50,8 @@ import org.springframework.dao.DataAccessException;
  *   <li><b>Claim before the first read.</b> The fence does not refresh a snapshot or a cache from before the claim, and
  *       does not check reads from a replica.
  *   <li><b>Commit through the fence.</b> It does not cover other commits, auto-commit writes or other resources.
+ *   <li><b>Return no connection to its pool with an open transaction.</b> Some pools, such as Tomcat JDBC, do not roll
+ *       it back. {@link #claim} and {@link #close} then commit that transaction when they borrow the connection.
  *   <li><b>On Galera, send the claims and fenced transactions of all instances to one node.</b> The fence's row lock
  *       exists only on its own node, so holders on different nodes can both commit. The same applies to any other
  *       database with several writable nodes.

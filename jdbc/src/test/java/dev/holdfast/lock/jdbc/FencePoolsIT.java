@@ -3,6 +3,7 @@ package dev.holdfast.lock.jdbc;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -59,6 +61,27 @@ class FencePoolsIT {
                     "jdbc:postgresql://%s/postgres",
                     "postgres",
                     "CREATE USER least PASSWORD '" + PASSWORD + "'");
+        }
+
+        /** In manual-commit mode, HikariCP leaves its setup statement in an open transaction. */
+        @Test
+        void claimKeepsThePoolsSearchPath() throws Exception {
+            super.admin.execute(
+                    "CREATE SCHEMA shop; CREATE TABLE shop.holdfast_fence (LIKE holdfast_fence INCLUDING ALL)");
+            try (HikariDataSource pool = new HikariDataSource();
+                    LockClient locks = Contract.client()) {
+                pool.setJdbcUrl(super.url);
+                pool.setUsername("postgres");
+                pool.setPassword(PASSWORD);
+                pool.setAutoCommit(false);
+                pool.setConnectionInitSql("SET search_path = shop");
+
+                try (TransactionFence fence =
+                        TransactionFence.claim(locks, locks.acquire(LockRequest.of("sku")), pool, WAIT)) {
+                    assertThat(super.admin.queryForList("SELECT * FROM shop.holdfast_fence"))
+                            .hasSize(1);
+                }
+            }
         }
     }
 
