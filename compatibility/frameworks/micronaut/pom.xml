@@ -53,6 +53,10 @@
       <artifactId>micronaut-jdbc-hikari</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.micronaut.kafka</groupId>
+      <artifactId>micronaut-kafka</artifactId>
+    </dependency>
+    <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
     </dependency>

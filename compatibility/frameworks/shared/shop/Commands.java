@@ -33,6 +33,7 @@ class Commands {
 
     /** @param pool a source of connections outside a transaction */
     void serve(DataSource pool) {
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> System.out.println("shutting down")));
         System.out.println("ready");
         Scanner input = new Scanner(System.in, UTF_8);
         while (input.hasNext()) {

@@ -53,8 +53,16 @@ record Consumer(Path directory) {
     }
 
     private Run start(Path classes, String main, List<String> arguments) throws IOException {
-        String classPath = classes + File.pathSeparator + directory.resolve("lib") + File.separator + "*";
-        return start(Jvm.java("-cp", classPath, main).with(arguments));
+        return start(Jvm.java("-cp", classPath(classes), main).with(arguments));
+    }
+
+    /** Returns the class path of the application itself. */
+    String classPath() {
+        return classPath(directory.resolve("target/classes"));
+    }
+
+    private String classPath(Path classes) {
+        return classes + File.pathSeparator + directory.resolve("lib") + File.separator + "*";
     }
 
     Run start(Jvm command) throws IOException {

@@ -2,17 +2,28 @@ package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.jdbc.TransactionFence;
 import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -25,16 +36,40 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 /** Runs the applications that {@code frameworks/build} makes from the samples of {@code docs/frameworks.md}. */
 @Tag("full")
 class FrameworksIT {
+    private static final int FIRST_ORDER = 1000;
+    private static final int BACKLOG = 20_000;
+
+    private static Consumer.Run broker;
+    private static String brokerAddress;
+
+    private final String topic = "orders-" + UUID.randomUUID();
     private Servers postgres;
-    private String address;
+    private String lockServer;
     private String url;
     private JdbcTemplate jdbc;
 
+    @BeforeAll
+    static void startBroker() throws Exception {
+        Consumer kafka = Consumer.of("kafka", "shop");
+        Path data = Files.createTempDirectory(kafka.directory(), "broker-");
+        broker = kafka.start("shop.Broker", List.of(data.toString()));
+        brokerAddress = broker.awaitLog("listening on (.*)\\R").group(1);
+    }
+
+    @AfterAll
+    static void stopBroker() {
+        if (broker != null) {
+            broker.close();
+        }
+    }
+
     @BeforeEach
-    void createDatabase() throws Exception {
-        assertThat(Consumer.root()).isDirectory();
+    void createTopicsAndDatabase() throws Exception {
+        kafka("create", topic, "");
+        kafka("create", topic + "-dead", "");
         postgres = Servers.start("postgresql");
-        address = LockOptions.show(postgres.nodes().get(0).address());
+        String address = LockOptions.show(postgres.nodes().get(0).address());
+        lockServer = "postgres:test@" + address + "/postgres";
         url = "jdbc:postgresql://" + address + "/postgres?user=postgres&password=test";
         DriverManagerDataSource source = new DriverManagerDataSource(url);
         TransactionFence.createTable(source);
@@ -49,16 +84,25 @@ class FrameworksIT {
         }
     }
 
-    private Consumer.Run start(String framework) throws IOException {
+    private Consumer.Run start(String framework, String... jvmOptions) throws IOException {
         Consumer shop = Consumer.of(framework, "shop");
-        String database = "database=" + url;
-        String server = "lock-server=postgres:test@" + address + "/postgres";
-        if (framework.equals("micronaut")) {
-            return shop.start("shop.Main", List.of("--" + database, "--" + server));
-        }
-        String jar =
-                shop.directory().resolve("target/quarkus-app/quarkus-run.jar").toString();
-        return shop.start(Jvm.java("-D" + database, "-D" + server, "-jar", jar));
+        Path quarkus = shop.directory().resolve("target/quarkus-app/quarkus-run.jar");
+        return shop.start(Jvm.java(jvmOptions)
+                .with(List.of(
+                        "-Ddatabase=" + url,
+                        "-Dlock-server=" + lockServer,
+                        "-Dbroker=" + brokerAddress,
+                        "-Dtopic=" + topic))
+                .with(
+                        framework.equals("quarkus")
+                                ? List.of("-jar", quarkus.toString())
+                                : List.of("-cp", shop.classPath(), "shop.Main")));
+    }
+
+    /** Sends a command to the broker, and returns its result. */
+    private static int kafka(String command, String topic, String arguments) throws Exception {
+        broker.send(command + " " + topic + " " + arguments);
+        return Integer.parseInt(outcome(broker, command + " " + topic));
     }
 
     @ParameterizedTest
@@ -71,7 +115,7 @@ class FrameworksIT {
     void overtakenSaleIsALossAndCommitsNothing(String framework, String isolation) throws Exception {
         jdbc.execute("ALTER DATABASE postgres SET default_transaction_isolation = '" + isolation + "'");
         try (Consumer.Run shop = start(framework)) {
-            shop.awaitLog("ready");
+            shop.awaitLog("(?m)^ready");
 
             assertThat(overtake(shop, "sell 1")).startsWith("dev.holdfast.lock.LeaseLostException");
             shop.awaitLog("sku:1.* was lost: the database rejected");
@@ -134,7 +178,7 @@ class FrameworksIT {
     @Test
     void providerOpensOnMicronautsUnwrappedDataSource() throws Exception {
         try (Consumer.Run shop = start("micronaut")) {
-            shop.awaitLog("ready");
+            shop.awaitLog("(?m)^ready");
             assertThat(shop.output()).contains("locked through the pool");
         }
     }
@@ -143,7 +187,7 @@ class FrameworksIT {
     @ValueSource(strings = {"quarkus", "micronaut"})
     void jobKeepsItsLeaseAndItsDatabaseAfterSigterm(String framework) throws Exception {
         try (Consumer.Run shop = start(framework)) {
-            shop.awaitLog("ready");
+            shop.awaitLog("(?m)^ready");
             shop.awaitLog("report started");
             shop.process().toHandle().destroy();
 
@@ -152,6 +196,55 @@ class FrameworksIT {
             assertThat(jdbc.queryForList("SELECT * FROM report"))
                     .as(shop.output())
                     .hasSize(1);
+        }
+    }
+
+    /**
+     * At the signal, one order waits for its lock. In Quarkus and Micronaut, a job also runs, so that the process lives
+     * on while the client closes.
+     */
+    @ParameterizedTest
+    @ValueSource(strings = {"quarkus", "micronaut", "spring"})
+    void sigtermWithABacklogSkipsNoOrder(String framework) throws Exception {
+        int soldBeforeSignal = 10;
+        try (LockClient rival = LockProviders.open("postgresql://" + lockServer);
+                Lease busy = rival.acquire(LockRequest.of("sku:" + (FIRST_ORDER + soldBeforeSignal)));
+                Consumer.Run shop = start(framework)) {
+            shop.awaitLog("(?m)^ready");
+            if (!framework.equals("spring")) {
+                shop.awaitLog("report started");
+            }
+            assertThat(kafka("fill", topic, FIRST_ORDER + " " + BACKLOG)).isEqualTo(BACKLOG);
+            Wait.until("the first orders are sold", () -> sales().size() >= soldBeforeSignal);
+            shop.process().toHandle().destroy();
+            shop.awaitLog("shutting down");
+            busy.release();
+            assertThat(shop.process().onExit()).succeedsWithin(Duration.ofMinutes(2));
+
+            int committed = kafka("committed", topic, "");
+            Set<Integer> sold = Set.copyOf(sales());
+            assertThat(kafka("size", topic + "-dead", "")).as("dead letters").isZero();
+            assertThat(IntStream.range(FIRST_ORDER, FIRST_ORDER + committed)
+                            .filter(order -> !sold.contains(order))
+                            .count())
+                    .as("orders that were committed but not sold")
+                    .isZero();
+            assertThat(committed).as("committed orders").isBetween(soldBeforeSignal, BACKLOG - 1);
+        }
+    }
+
+    /** With one processor, Micronaut's scheduler has two threads by default. */
+    @Test
+    void slowJobsDoNotDelayMicronautsJob() throws Exception {
+        try (LockClient rival = LockProviders.open("postgresql://" + lockServer);
+                Lease busy = rival.acquire(LockRequest.of("hourly-report"));
+                Consumer.Run shop = start("micronaut", "-XX:ActiveProcessorCount=1", "-Dslow-jobs=true")) {
+            shop.awaitLog("first slow job started");
+            shop.awaitLog("second slow job started");
+            busy.release();
+
+            Wait.until(
+                    "the job starts beside the slow jobs", () -> shop.output().contains("report started"));
         }
     }
 
