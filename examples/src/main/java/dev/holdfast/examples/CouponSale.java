@@ -53,11 +53,11 @@ public final class CouponSale {
 
     /** Handles one request. Only the lock keeps another request from coming between the check and the insert. */
     private void handle(LockClient locks, int request) throws InterruptedException {
-        try (Lease lease = locks.acquire(SALE)) {
+        locks.run(SALE, lease -> {
             if (issued.size() < COUPONS) {
                 issued.add(request);
             }
-        }
+        });
     }
 
     /** Sends the requests 1 to 1,000 to the clients that the function selects, and returns those that got a coupon. */

@@ -24,8 +24,8 @@ public final class InventoryService {
      *
      * @param payment runs between the read and the write
      * @return the remaining stock
-     * @throws StaleTokenException if the inventory is fenced and a later holder has claimed the row; nothing was
-     *     changed, so the caller can retry
+     * @throws StaleTokenException if the inventory is fenced and a later holder has claimed the row. The stock
+     *     is unchanged, but the payment may have been taken, so retry only with an idempotent payment
      */
     public int sell(String sku, int quantity, Payment payment) throws InterruptedException {
         try (Lease held = locks.acquire(LockRequest.of("sku:" + sku).fixedLease(lease))) {
