@@ -86,4 +86,70 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- OldEnsemble runs these servers in child JVMs. -->
+      <id>old-servers</id>
+      <activation>
+        <property>
+          <name>holdfast.profile</name>
+          <value>full</value>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>copy</goal>
+                </goals>
+                <phase>pre-integration-test</phase>
+                <configuration>
+                  <outputDirectory>${project.build.directory}/old-servers</outputDirectory>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper</artifactId>
+                      <version>3.8.4</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper-jute</artifactId>
+                      <version>3.8.4</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper</artifactId>
+                      <version>3.9.3</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.apache.zookeeper</groupId>
+                      <artifactId>zookeeper-jute</artifactId>
+                      <version>3.9.3</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>io.dropwizard.metrics</groupId>
+                      <artifactId>metrics-core</artifactId>
+                      <version>4.2.30</version>
+                      <destFileName>metrics-core.jar</destFileName>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.xerial.snappy</groupId>
+                      <artifactId>snappy-java</artifactId>
+                      <version>1.1.10.8</version>
+                      <destFileName>snappy-java.jar</destFileName>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

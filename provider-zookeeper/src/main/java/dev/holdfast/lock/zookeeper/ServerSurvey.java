@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -19,6 +20,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
@@ -26,10 +29,14 @@ import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.client.StaticHostProvider;
 import org.apache.zookeeper.client.ZKClientConfig;
 
-/** Asks servers which ensemble they belong to, each in a brief session of its own. This class is thread-safe. */
+/**
+ * Asks servers for their status, or which ensemble they belong to, each on a brief connection of its own. This class is
+ * thread-safe.
+ */
 final class ServerSurvey {
     private static final int SESSION_TIMEOUT_MILLIS = 4000;
     private static final int MAX_STATUS_BYTES = 4096;
+    private static final Pattern VERSION = Pattern.compile("Zookeeper version: (\\d+\\.\\d+\\.\\d+)");
 
     /** ZooKeeper's client takes 100 ms to close a connection. */
     private static final long CLOSE_TIME = Duration.ofMillis(200).toNanos();
@@ -144,6 +151,22 @@ final class ServerSurvey {
             }
         });
         return found.get();
+    }
+
+    /** Returns the versions at the IP addresses of a host. A server without a quorum reports none. */
+    Set<String> versions(InetSocketAddress host) {
+        Set<String> versions = new HashSet<>();
+        try {
+            for (InetAddress address : InetAddress.getAllByName(host.getHostString())) {
+                Matcher version = VERSION.matcher(status(host, address, time.nanoTime() + settings.operationTimeout()));
+                if (version.find()) {
+                    versions.add(version.group(1));
+                }
+            }
+        } catch (UnknownHostException e) {
+            // The name leads to no server.
+        }
+        return versions;
     }
 
     /** Returns the response to {@code srvr}, the one command that servers allow by default, or an empty string. */

@@ -42,6 +42,7 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
     private final ZooKeeperNames names;
     private final SessionManager sessions;
     private final SessionActivityCheck activity;
+    private final ServerVersions versions;
     private final ZooKeeperProbe probe;
     private final Lookout lookout;
     private final SessionHeartbeat heartbeat;
@@ -64,7 +65,8 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
         sessions = new SessionManager(client, settings, watchdog, time, this::connected);
         heartbeat = new SessionHeartbeat(sessions, watchdog, client.leaderContact(), time, this::longestLease);
         activity = new SessionActivityCheck(client, sessions, time, this::requestProbe);
-        probe = new ZooKeeperProbe(client, sessions, settings, activity, time);
+        versions = new ServerVersions(new ServerSurvey(settings, time), time, this::requestProbe);
+        probe = new ZooKeeperProbe(client, sessions, settings, activity, versions, time);
         // The first probe replaces the initial value before the backend is returned.
         lookout = new Lookout(time, new Observed(ZooKeeperGuarantees.DECLARED, List.of()), this::probe);
         LockQueue queue = new LockQueue(sessions);
@@ -113,6 +115,8 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
         probe.requirePermissions(session, names.root(), deadline);
         awaitProbe(deadline);
         sessions.ensemble().requireOneEnsemble(session);
+        versions.awaitRead();
+        awaitProbe(time.nanoTime() + settings.operationTimeout());
         awaitRequiredExclusion();
         lookout.opened(lookout.observed());
         lookout.probePeriodically();
@@ -157,6 +161,7 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
                             + " ms after a reconnect, which is shorter than the lease's validity");
         }
         sessionTimeout = negotiated;
+        versions.expire();
         lookout.again();
     }
 

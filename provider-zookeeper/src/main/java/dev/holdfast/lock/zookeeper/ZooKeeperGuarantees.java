@@ -15,6 +15,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Declares the provider's guarantees, and derives the effective ones from the result of a probe. */
@@ -32,6 +34,12 @@ final class ZooKeeperGuarantees {
         Fault.NODE_PARTITION,
         Fault.CLOCK_JUMP
     };
+
+    /** ZOOKEEPER-4925: a follower that has caught up has a gap in its history, and passes the gap on when it leads. */
+    private static final String VERSION_WITH_GAPS = "3.9.3";
+
+    /** ZOOKEEPER-4785: a follower that catches up stores the new epoch before the commits. */
+    private static final Pattern VERSIONS_WITH_EARLY_EPOCH = Pattern.compile("3\\.([0-7]\\.\\d+|8\\.[0-4]|9\\.[01])");
 
     static final LockGuarantees DECLARED = LockGuarantees.builder()
             .scope(Scope.CLUSTER)
@@ -68,9 +76,15 @@ final class ZooKeeperGuarantees {
      *
      * @param config the result of reading {@code /zookeeper/config}
      * @param addresses the number of distinct addresses that the client can connect to
+     * @param versions the versions of each host that has reported any
      * @param unverified whether the {@link SessionActivityCheck} has yet to pass
      */
-    static Observed effective(Response<byte[]> config, int addresses, Duration sessionTimeout, boolean unverified) {
+    static Observed effective(
+            Response<byte[]> config,
+            int addresses,
+            List<Set<String>> versions,
+            Duration sessionTimeout,
+            boolean unverified) {
         Duration orphanBound = orphanBound(sessionTimeout);
         LockGuarantees.Builder claims = DECLARED.toBuilder().needs().orphanBound(orphanBound);
         List<String> reasons = new ArrayList<>();
@@ -90,6 +104,9 @@ final class ZooKeeperGuarantees {
             claimProgress(claims, voters, addresses, reasons);
             reasons.add(Observed.ASSUMED + "the leader learns of a client's activity within a quarter of the session"
                     + " timeout (followers report it every half tick)");
+        }
+        if (members == null || voters > 1) {
+            applyVersions(claims, versions, voters, reasons);
         }
         if (unverified) {
             claims.without(Property.EXCLUSION, Fault.CLIENT_PAUSE, Fault.NODE_LOSS, Fault.NODE_PARTITION);
@@ -129,6 +146,37 @@ final class ZooKeeperGuarantees {
             claims.without(property, Fault.NODE_LOSS, Fault.NODE_PARTITION);
         }
         claims.scope(Scope.SERVER).toleratedNodeLosses("none");
+    }
+
+    /** Withdraws the claims that a known bug breaks. One server with the bug is enough, because any server may lead. */
+    private static void applyVersions(
+            LockGuarantees.Builder claims, List<Set<String>> versions, int voters, List<String> reasons) {
+        String upgrade = "; upgrade every server to 3.8.5 or a later 3.8, or to 3.9.4 or newer";
+        for (String version :
+                versions.stream().flatMap(Set::stream).distinct().sorted().toList()) {
+            if (version.equals(VERSION_WITH_GAPS)) {
+                for (Property property : Property.values()) {
+                    claims.without(
+                            property, Fault.SERVER_RESTART, Fault.POWER_LOSS, Fault.NODE_LOSS, Fault.NODE_PARTITION);
+                }
+                claims.toleratedNodeLosses("none");
+                reasons.add("a server runs ZooKeeper " + version + ", which can make another server skip commits"
+                        + " (ZOOKEEPER-4925), so nothing is claimed for the restart, loss or partition of a server"
+                        + upgrade);
+            } else if (VERSIONS_WITH_EARLY_EPOCH.matcher(version).matches()) {
+                // The lost commits are the last of an epoch, and all later tokens have a higher epoch.
+                claims.without(Property.EXCLUSION, Fault.SERVER_RESTART, Fault.POWER_LOSS);
+                reasons.add("a server runs ZooKeeper " + version + ", which can lose commits in a crash"
+                        + " (ZOOKEEPER-4785), so exclusion is not claimed for a restart or a power loss" + upgrade);
+                reasons.add(Observed.ASSUMED + "ZooKeeper " + version + " loses no commits while a majority of the"
+                        + " servers keeps serving");
+            }
+        }
+        if (voters == 0 || versions.size() < voters) {
+            reasons.add(Observed.ASSUMED + "the servers whose version is unknown run ZooKeeper 3.8.5 or newer, except"
+                    + " 3.9.0, 3.9.1 and 3.9.3; " + versions.size() + " of the client's addresses reported a version"
+                    + " to the command srvr");
+        }
     }
 
     /** Keeps the progress claims only if the client still knows a server after the loss of any minority. */

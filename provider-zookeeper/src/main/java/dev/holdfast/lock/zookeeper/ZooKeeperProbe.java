@@ -3,6 +3,7 @@ package dev.holdfast.lock.zookeeper;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.TimeSource;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
@@ -12,14 +13,16 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.client.ConnectStringParser;
+import org.apache.zookeeper.client.ZKClientConfig;
 import org.apache.zookeeper.data.Stat;
 
-/** Reads the ensemble's configuration, and checks the client's permissions. */
+/** Reads the ensemble's configuration and versions, and checks the client's permissions. */
 final class ZooKeeperProbe {
     private final CuratorClient client;
     private final SessionManager sessions;
     private final ZooKeeperSettings settings;
     private final SessionActivityCheck activity;
+    private final ServerVersions versions;
     private final TimeSource time;
 
     ZooKeeperProbe(
@@ -27,11 +30,13 @@ final class ZooKeeperProbe {
             SessionManager sessions,
             ZooKeeperSettings settings,
             SessionActivityCheck activity,
+            ServerVersions versions,
             TimeSource time) {
         this.client = client;
         this.sessions = sessions;
         this.settings = settings;
         this.activity = activity;
+        this.versions = versions;
         this.time = time;
     }
 
@@ -46,8 +51,24 @@ final class ZooKeeperProbe {
             throw ZooKeeperErrors.failed(sessions.servers(), "getConfig", config.code());
         }
         sessions.ensemble().update(config);
-        boolean unverified = !ZooKeeperGuarantees.isSingleServer(config) && !activity.run(session, deadline);
-        return ZooKeeperGuarantees.effective(config, countAddresses(config), session.timeout(), unverified);
+        boolean replicated = !ZooKeeperGuarantees.isSingleServer(config);
+        if (replicated && canSendCommands(session)) {
+            versions.refresh(hosts());
+        }
+        boolean unverified = replicated && !activity.run(session, deadline);
+        return ZooKeeperGuarantees.effective(
+                config, countAddresses(config), versions.known(), session.timeout(), unverified);
+    }
+
+    /** Returns false for a shared Curator client with TLS, whose keys this provider does not have. */
+    private boolean canSendCommands(Session session) {
+        return settings.tls().isPresent()
+                || !session.handle().getClientConfig().getBoolean(ZKClientConfig.SECURE_CLIENT);
+    }
+
+    private List<InetSocketAddress> hosts() {
+        String connectString = client.curator().getZookeeperClient().getCurrentConnectionString();
+        return new ConnectStringParser(connectString).getServerAddresses();
     }
 
     /**
@@ -55,12 +76,10 @@ final class ZooKeeperProbe {
      * the name of a lost server, which would lower the guarantees during the very fault that they cover.
      */
     private int countAddresses(Response<byte[]> config) {
-        String connectString = client.curator().getZookeeperClient().getCurrentConnectionString();
-        long listed = new ConnectStringParser(connectString)
-                .getServerAddresses().stream()
-                        .map(address -> address.getHostString().toLowerCase(Locale.ROOT) + ":" + address.getPort())
-                        .distinct()
-                        .count();
+        long listed = hosts().stream()
+                .map(address -> address.getHostString().toLowerCase(Locale.ROOT) + ":" + address.getPort())
+                .distinct()
+                .count();
         byte[] members = config.value();
         if (!settings.ensembleTracker() || members == null) {
             return (int) listed;

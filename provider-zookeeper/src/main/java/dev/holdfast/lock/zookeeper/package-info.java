@@ -21,7 +21,8 @@
  *   <li>Session: {@code SessionManager}, {@code Session}, {@code SessionWatches}, {@code SessionHeartbeat},
  *       {@code PathBudget}.
  *   <li>Connection: {@code CuratorClient}, which is owned or shared, and {@code ConnectionWatchdog}.
- *   <li>Guarantees: {@code ZooKeeperProbe}, {@code ZooKeeperGuarantees}, {@code EnsembleIdentity}.
+ *   <li>Guarantees: {@code ZooKeeperProbe}, {@code ZooKeeperGuarantees}, {@code EnsembleIdentity},
+ *       {@code ServerVersions}.
  *   <li>Inspection and revocation: {@code ZooKeeperInspector}.
  * </ul>
  *

@@ -42,7 +42,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests that the reported guarantees follow the servers' configuration and the addresses that the client knows. */
+/** Tests that the reported guarantees follow the servers' configuration and versions, and the addresses that the client knows. */
 @Timeout(120)
 class ZooKeeperGuaranteesIT {
     private static final Duration SESSION = Duration.ofSeconds(20);
@@ -115,6 +115,59 @@ class ZooKeeperGuaranteesIT {
             assertThat(client.assumptions())
                     .anySatisfy(assumption -> assertThat(assumption).contains("election", "30000 ms"));
         }
+    }
+
+    @Test
+    void versionIsAssumedOnlyForServersThatTheUriOmits() throws Exception {
+        try (LockClient all = Ensemble.open(ensemble.servers(), SESSION);
+                LockClient two = Ensemble.open(address(0) + "," + address(1), SESSION)) {
+            Wait.until("all versions are read", () -> !assumes(all, "version is unknown"));
+            Wait.until("two versions are read", () -> assumes(two, "2 of the client's addresses reported a version"));
+        }
+    }
+
+    /** An opening that waited for the operation timeout would exceed the test's time limit. */
+    @Test
+    void silentStatusCommandDelaysNoGrantAndItsLateResponseCounts() throws Exception {
+        try (StatusRelay relay = new StatusRelay(ensemble.nodes().get(0).address());
+                LockClient client = LockClient.open(
+                        new ZooKeeperLockProvider(),
+                        LockOptions.parse("zookeeper://" + LockOptions.show(relay.address()) + "?operation-timeout=3m"),
+                        Require.correctness());
+                Lease lease = client.acquire(LockRequest.of("unknown-version"))) {
+            assertThat(assumes(client, "version is unknown")).isTrue();
+
+            relay.respondWithVersion("3.9.3");
+
+            Wait.until("the lease is lost", () -> !lease.isHeld());
+            assertThat(client.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);
+        }
+    }
+
+    @Test
+    void versionIsReadAgainAfterAReconnectAndOutlastsAnOutage() throws Exception {
+        try (StatusRelay relay = new StatusRelay(ensemble.nodes().get(0).address());
+                Link link = Link.to(relay::address);
+                LockClient client = open(LockOptions.show(link.address()), SESSION)) {
+            relay.respondWithVersion("3.9.3");
+            link.dropConnections();
+            Wait.until("the guarantees are lowered", () -> client.guarantees().safety() == Safety.EFFICIENCY);
+
+            relay.respond("This ZooKeeper instance is not currently serving requests\n");
+            int commands = relay.commands();
+            link.dropConnections();
+            Wait.until("the client has asked again", () -> relay.commands() > commands);
+            client.acquire(LockRequest.of("outage").waitUpTo(SESSION)).close();
+            assertThat(client.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);
+
+            relay.respondWithVersion("3.9.4");
+            link.dropConnections();
+            Wait.until("the guarantees are back", () -> client.guarantees().safety() == Safety.CORRECTNESS);
+        }
+    }
+
+    private static boolean assumes(LockClient client, String text) {
+        return client.assumptions().stream().anyMatch(assumption -> assumption.contains(text));
     }
 
     private static LockClient open(String server, Duration session) {
