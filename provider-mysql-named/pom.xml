@@ -123,8 +123,8 @@
 
   <profiles>
     <profile>
-      <!-- MySqlTlsIT puts this driver first on the class path of a child JVM. -->
-      <id>mariadb-driver-4</id>
+      <!-- MySqlTlsIT and MariaDbOldDriversIT put these drivers first on the class path of a child JVM. -->
+      <id>mariadb-drivers</id>
       <activation>
         <property>
           <name>holdfast.profile</name>
@@ -143,9 +143,23 @@
                 </goals>
                 <phase>pre-integration-test</phase>
                 <configuration>
-                  <outputDirectory>${project.build.directory}/driver-4</outputDirectory>
-                  <stripVersion>true</stripVersion>
+                  <outputDirectory>${project.build.directory}/drivers</outputDirectory>
                   <artifactItems>
+                    <artifactItem>
+                      <groupId>org.mariadb.jdbc</groupId>
+                      <artifactId>mariadb-java-client</artifactId>
+                      <version>3.3.3</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.mariadb.jdbc</groupId>
+                      <artifactId>mariadb-java-client</artifactId>
+                      <version>3.4.1</version>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>org.mariadb.jdbc</groupId>
+                      <artifactId>mariadb-java-client</artifactId>
+                      <version>3.5.2</version>
+                    </artifactItem>
                     <artifactItem>
                       <groupId>org.mariadb.jdbc</groupId>
                       <artifactId>mariadb-java-client</artifactId>

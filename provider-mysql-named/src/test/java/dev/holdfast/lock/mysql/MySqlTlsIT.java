@@ -249,7 +249,7 @@ class MySqlTlsIT {
     }
 
     private static List<String> outcomesWithDriver4(String... uris) throws Exception {
-        Path driver = Path.of("target", "driver-4", "mariadb-java-client.jar");
+        Path driver = Path.of("target", "drivers", "mariadb-java-client-4.0.0.jar");
         assertThat(driver).as("the driver that the profile full copies").exists();
         String classPath = driver + File.pathSeparator + System.getProperty("java.class.path");
         String output =

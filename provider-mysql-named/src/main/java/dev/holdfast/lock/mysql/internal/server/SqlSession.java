@@ -31,7 +31,7 @@ public interface SqlSession {
             connection.abort(Runnable::run);
             // HikariCP evicts a connection only after a connection error. MariaDB's driver throws one here, but reports
             // a syntax error when the pool resets the network timeout in close().
-            connection.clearWarnings();
+            connection.prepareStatement("SELECT 1").close();
         } catch (SQLException | RuntimeException e) {
             // The connection is closed. Druid throws a NullPointerException if it was closed before.
         } finally {
