@@ -88,7 +88,8 @@ public final class MySqlErrors {
             Map.entry(1226, "; raise this user's limits" + SESSION_COUNT),
             Map.entry(
                     LOCK_WAIT_TIMEOUT,
-                    "; another session has locked Holdfast's tables (on Galera, the node may instead lack a quorum)"),
+                    "; another session has locked Holdfast's tables, or earlier commits have stalled, as on a full disk"
+                            + " or without a semisynchronous replica (on Galera, the node may instead lack a quorum)"),
             Map.entry(1044, CHECK_GRANTS),
             Map.entry(1045, CHECK_LOGIN),
             // MySQL assigns an unknown user a random authentication plugin, which may not be loaded.
