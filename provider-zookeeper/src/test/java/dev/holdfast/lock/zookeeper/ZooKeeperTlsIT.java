@@ -99,7 +99,7 @@ class ZooKeeperTlsIT {
     }
 
     @Test
-    void serverWithoutAQuorumIsRecognizedOverTls() throws Exception {
+    void versionAndLackOfAQuorumAreReadOverTls() throws Exception {
         CertificateAuthority ca = CertificateAuthority.create(dir, "quorumCa");
         try (Ensemble ensemble = ensemble(2, ca.issueRsa("member", "localhost"), ca);
                 Link link = link(ensemble)) {
@@ -110,6 +110,8 @@ class ZooKeeperTlsIT {
             ServerSurvey survey = new ServerSurvey(ZooKeeperSettings.read(options), Wait.TIME);
             assertThat(survey.anyLacksQuorum(List.of(host), Wait.inMillis(10_000)))
                     .isFalse();
+            Wait.until(
+                    "the survey reads the version", () -> !survey.versions(host).isEmpty());
             ensemble.nodes().get(1).kill();
             Wait.until("the survey finds no quorum", () -> survey.anyLacksQuorum(List.of(host), Wait.inMillis(5000)));
         }
