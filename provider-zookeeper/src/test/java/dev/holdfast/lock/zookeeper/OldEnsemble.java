@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
 
 /** An ensemble of child JVMs that run the jars of earlier ZooKeeper versions. Server IDs start at 1. */
 final class OldEnsemble implements AutoCloseable {
-    private static final String HOST = "127.0.0.1";
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static final Path JARS = Path.of("target", "old-servers");
 
     /** So long that no renewal adds a transaction to those of a test. */
@@ -48,10 +48,11 @@ final class OldEnsemble implements AutoCloseable {
                 "syncLimit=20",
                 "admin.enableServer=false",
                 "maxSessionTimeout=" + SESSION_MILLIS));
+        String host = LOOPBACK.getHostAddress();
         for (int id = 1; id <= size; id++) {
             int port = freePort();
             clientPorts.put(id, port);
-            common.add("server.%d=%s:%d:%d;%s:%d".formatted(id, HOST, freePort(), freePort(), HOST, port));
+            common.add("server.%d=%s:%d:%d;%s:%d".formatted(id, host, freePort(), freePort(), host, port));
         }
         for (int id = 1; id <= size; id++) {
             Path data = Files.createDirectories(home(id));
@@ -63,9 +64,8 @@ final class OldEnsemble implements AutoCloseable {
     }
 
     private static int freePort() throws IOException {
-        InetAddress host = InetAddress.getByName(HOST);
         for (int port = NEXT_PORT.getAndIncrement(); port < 32_768; port = NEXT_PORT.getAndIncrement()) {
-            try (ServerSocket socket = new ServerSocket(port, 1, host)) {
+            try (ServerSocket socket = new ServerSocket(port, 1, LOOPBACK)) {
                 return socket.getLocalPort();
             } catch (IOException e) {
                 // Another process has this port.
@@ -125,7 +125,7 @@ final class OldEnsemble implements AutoCloseable {
     }
 
     private InetSocketAddress address(int id) {
-        return new InetSocketAddress(HOST, clientPorts.get(id));
+        return new InetSocketAddress(LOOPBACK, clientPorts.get(id));
     }
 
     /** Opens a client that knows only these servers. The ensemble closes the client. */

@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class StatusRelay implements AutoCloseable {
     private static final byte[] COMMAND = "srvr".getBytes(StandardCharsets.US_ASCII);
 
-    private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
+    private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     private final AtomicInteger commands = new AtomicInteger();
     private volatile CompletableFuture<String> status = new CompletableFuture<>();
 
@@ -31,7 +31,7 @@ final class StatusRelay implements AutoCloseable {
     }
 
     InetSocketAddress address() {
-        return new InetSocketAddress("127.0.0.1", listener.getLocalPort());
+        return new InetSocketAddress(listener.getInetAddress(), listener.getLocalPort());
     }
 
     /** Responds with this text to the commands that are held back, and to all later ones. */
