@@ -27,7 +27,8 @@ final class PostgresErrors {
     /** This provider's own SQLSTATE for a refusal that may end soon. */
     private static final String TEMPORARY = "HF003";
 
-    static final String BLOCKED = "another transaction blocks the lock table or one of its rows; see pg_locks";
+    static final String BLOCKED = "another transaction blocks the lock table or one of its rows, possibly because its"
+            + " commit waits for a synchronous standby; see pg_locks and pg_stat_activity";
 
     private PostgresErrors() {}
 
