@@ -198,7 +198,8 @@ public final class LockClient implements AutoCloseable {
      * <p><b>Begin and commit a transaction inside the body.</b> If this method is called inside a transaction, as in a
      * {@code @Transactional} method, the lock is released before the commit. The next holder then reads the old data.
      *
-     * @throws LeaseLostException if the body completed normally but the lease was lost while it ran
+     * @throws LeaseLostException if the body completed normally but the lease was lost while it ran. A retry would
+     *     repeat the work, although {@link LeaseLostException#isCommitted()} is false
      */
     public <X extends Exception> void run(LockRequest request, Body<X> body) throws InterruptedException, X {
         call(request, lease -> {
@@ -541,7 +542,8 @@ public final class LockClient implements AutoCloseable {
     }
 
     /**
-     * Closes the client without taking a lock from running code unannounced.
+     * Closes the client without taking a lock from running code unannounced. First stop whatever takes new work, such as
+     * message consumers and executors, because their lock calls fail from now on.
      *
      * <ol>
      *   <li>Waits end, and new acquires are refused, with {@link IllegalStateException}. An owner can still reenter
