@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
-/** Runs the applications that {@code frameworks/build} makes from the samples of {@code docs/frameworks.md}. */
+/** Runs the applications that {@code frameworks/build} makes from the manual's Quarkus, Micronaut and Kotlin samples. */
 @Tag("full")
 class FrameworksIT {
     private static final int FIRST_ORDER = 1000;

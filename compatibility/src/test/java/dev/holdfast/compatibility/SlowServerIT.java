@@ -78,7 +78,7 @@ class SlowServerIT {
         lease.ensureHeld();
     }
 
-    /** The remedies of docs/limits.md, where every response is slow. */
+    /** The remedies of the pages in docs/backends, where every response is slow. */
     @ParameterizedTest
     @Execution(ExecutionMode.CONCURRENT)
     @CsvSource({"redlock, &node-timeout=500ms&", "zookeeper, ?"})

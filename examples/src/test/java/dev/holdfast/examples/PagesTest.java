@@ -25,7 +25,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks the headings of the backend pages, the option tables, the MySQL samples' mode, and the links on all pages. */
 class PagesTest {
-    private static final List<String> HEADINGS = List.of("Connecting", "Options", "Guarantees", "Failure modes");
+    private static final List<String> HEADINGS =
+            List.of("Connecting", "Options", "Guarantees", "Failure modes", "Limits");
     private static final Path CONFIGURATION = Markdown.ROOT.resolve("docs/configuration.md");
     private static final Pattern LINK = Pattern.compile("\\]\\((?!http)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
@@ -40,8 +41,11 @@ class PagesTest {
         return Markdown.pages().stream();
     }
 
-    private static Path page(LockProvider provider) {
-        return Markdown.ROOT.resolve("docs/backends/" + provider.scheme() + ".md");
+    /** Returns the provider's page, or for MySQL the page of each mode. */
+    private static Stream<Path> pagesOf(LockProvider provider) {
+        Stream<String> names =
+                provider.scheme().equals("mysql") ? Stream.of("mysql", "mysql-named-locks") : Stream.of(provider.scheme());
+        return names.map(name -> Markdown.ROOT.resolve("docs/backends/" + name + ".md"));
     }
 
     @Test
@@ -53,7 +57,8 @@ class PagesTest {
     @ParameterizedTest
     @MethodSource("providers")
     void backendPagesHaveTheSameHeadings(LockProvider provider) {
-        assertThat(headings(page(provider), "## ")).containsExactlyElementsOf(HEADINGS);
+        assertThat(pagesOf(provider))
+                .allSatisfy(page -> assertThat(headings(page, "## ")).containsExactlyElementsOf(HEADINGS));
     }
 
     @ParameterizedTest
@@ -61,7 +66,7 @@ class PagesTest {
     void optionTableMatchesTheCode(LockProvider provider) {
         Map<String, String> documented = connectionOptions();
         documented.keySet().retainAll(names(provider.options()));
-        documented.putAll(options(page(provider), "Options"));
+        pagesOf(provider).forEach(page -> documented.putAll(options(page, "Options")));
         assertMatches(documented, provider.options());
     }
 

@@ -125,7 +125,9 @@ public final class LockClient implements AutoCloseable {
 
     /**
      * Acquires several locks, all or none. Free locks are requested concurrently, and busy ones are awaited in the order
-     * of their names, so calls with overlapping names cannot deadlock.
+     * of their names, so calls with overlapping names cannot deadlock. At a busy lock, the call gives back the locks with
+     * later names before it waits. Listeners see those locks as short holds. Even a call without a wait gives another
+     * group up to 100 ms to return a busy lock.
      *
      * <p>The whole call has one wait limit: the shortest that any request sets, or 10 seconds. After
      * a failure the locks already taken are released concurrently, regardless of {@link LockRequest#holdAtLeast};
@@ -559,10 +561,18 @@ public final class LockClient implements AutoCloseable {
      *       do that. A lock whose release fails becomes free when its lease expires. All futures are completed.
      * </ol>
      *
-     * <p>A blocking body that closes the client gives up its own lock. This method blocks for at most the close timeout
-     * (7.5 s if that option is not set), plus 500 ms to disconnect and 200 ms if it waited for a thread. It is
-     * idempotent. A concurrent call waits for the first only while the JVM shuts down, which would otherwise halt under
-     * the running bodies.
+     * <p>This method blocks for at most the close timeout (7.5 s if that option is not set), plus 500 ms to disconnect
+     * and 200 ms if it waited for a thread.
+     *
+     * <p><b>A loop on {@code isHeld()}.</b> If the close timeout is not set, {@code isHeld()} turns false after 2.5 s, and
+     * the client then gives the loop up to another 5 s to finish its step. That can add 2.5 s, during which all holders
+     * keep their locks. If that step uses all of its time, as little as 100 ms remains for the releases, so with hundreds
+     * of locks on a distant server, some expire instead. If the option is set, its value limits both waits together. With
+     * {@code close-timeout=5s}, the loop has only 2.5 s for its last step.
+     *
+     * <p>This method never waits for the thread that called it, so a blocking body that closes the client gives up its
+     * own lock. The method is idempotent. A concurrent call waits for the first only while the JVM shuts down, which
+     * would otherwise halt under the running bodies.
      */
     @Override
     public void close() {

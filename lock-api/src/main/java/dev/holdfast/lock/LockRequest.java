@@ -226,7 +226,22 @@ public final class LockRequest {
      * requests {@linkplain #reentrant() reentrant}: a shared request then reenters its owner's lease of either mode.
      *
      * <p><b>A lease cannot be upgraded.</b> An exclusive request throws {@link IllegalStateException} at once if its
-     * reentrant owner reads the lock, or if its thread is inside a body or a view that does.
+     * reentrant owner reads the lock, or if its thread is inside a body or a view that does. Without a common owner, the
+     * client cannot recognize an upgrade that involves {@link LockClient#acquire acquire}, an asynchronous call, or a
+     * direct request inside an annotated method. The exclusive request then waits until its limit, and holds back new
+     * readers meanwhile.
+     *
+     * <table class="striped">
+     *   <caption>Nested requests</caption>
+     *   <tr><th>The caller holds</th><th>and asks for</th>
+     *       <th>With {@code reentrant()}, one {@code owner(o)} or a view</th><th>Otherwise</th></tr>
+     *   <tr><td>shared</td><td>shared</td>
+     *       <td>reenters</td><td>a second lease, which <b>can wait behind a writer</b></td></tr>
+     *   <tr><td>exclusive</td><td>shared</td>
+     *       <td>reenters; the lock stays exclusive</td><td>waits for itself until its limit</td></tr>
+     *   <tr><td>shared</td><td>exclusive</td>
+     *       <td>throws {@code IllegalStateException}</td><td>throws inside {@code run} or {@code call}</td></tr>
+     * </table>
      *
      * <p>The acquire call throws {@link UnsupportedOperationException} unless the backend offers
      * {@linkplain LockGuarantees#sharedLocks() shared locks}, and {@link IllegalArgumentException} if the request also

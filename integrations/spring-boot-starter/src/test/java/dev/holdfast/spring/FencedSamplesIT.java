@@ -53,7 +53,7 @@ class FencedSamplesIT {
     private static final List<String> SOURCES = List.of(
             "README.md",
             "docs/fencing.md",
-            "docs/spring-boot.md",
+            "docs/reactor-and-kotlin.md",
             "integrations/spring-boot-starter/src/main/java/dev/holdfast/spring/DistributedLock.java",
             "jdbc/src/main/java/dev/holdfast/lock/jdbc/JdbcTokenGuard.java",
             "jdbc/src/main/java/dev/holdfast/lock/jdbc/TransactionFence.java");

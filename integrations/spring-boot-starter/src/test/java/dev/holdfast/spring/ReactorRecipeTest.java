@@ -16,7 +16,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
-/** Runs the Reactor recipe of docs/spring-recipes.md. */
+/** Runs the Reactor recipe of docs/reactor-and-kotlin.md. */
 class ReactorRecipeTest extends ReactiveFixture {
     private static final LockRequest X = LockRequest.of("x").waitForever();
 

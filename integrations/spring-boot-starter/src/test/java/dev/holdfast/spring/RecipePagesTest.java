@@ -13,9 +13,9 @@ class RecipePagesTest {
     @CsvSource({
         "spring-recipes.md, HourlyReport.java",
         "spring-recipes.md, OutboxLeader.java",
-        "spring-recipes.md, ReactorLocks.java",
-        "spring-boot.md, CheckoutTest.java",
-        "spring-boot.md, TestRedis.java"
+        "reactor-and-kotlin.md, ReactorLocks.java",
+        "testing.md, CheckoutTest.java",
+        "testing.md, TestRedis.java"
     })
     void thePageShowsTheTestedSource(String page, String file) throws IOException {
         String source = Files.readString(Path.of("src/test/java/dev/holdfast/spring/recipes", file));

@@ -16,7 +16,7 @@ import org.springframework.test.annotation.DirtiesContext;
 import org.springframework.test.context.ContextConfiguration;
 import org.springframework.test.context.transaction.TestTransaction;
 
-/** Tests what docs/spring-boot.md states about slice tests. */
+/** Tests what docs/testing.md states about slice tests. */
 @Tag("full")
 class SliceTest {
     static class Service {
