@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
@@ -21,6 +22,7 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -33,6 +35,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
@@ -130,6 +133,45 @@ class RecipesTest {
         assertThat(runs).hasValue(0);
     }
 
+    @Test
+    void finishedWorkIsNotRepeated() throws Exception {
+        AtomicInteger runs = new AtomicInteger();
+        run(workOnce(), runs::incrementAndGet, first, second, first);
+        assertThat(runs).hasValue(1);
+    }
+
+    @Test
+    void failedWorkIsLeftToTheNextCaller() throws Exception {
+        String once = workOnce();
+        Callable<?> fail = () -> {
+            throw new IOException("the work fails");
+        };
+        assertThatThrownBy(() -> run(once, fail, first)).hasRootCauseMessage("the work fails");
+
+        AtomicInteger runs = new AtomicInteger();
+        run(once, runs::incrementAndGet, second);
+        assertThat(runs).hasValue(1);
+    }
+
+    @Test
+    void workIsNotRepeatedAfterALostLease() throws Exception {
+        String once = workOnce();
+        AtomicInteger runs = new AtomicInteger();
+        Callable<?> overtake = () -> {
+            LockStatus held = second.heldLocks().orElseThrow().get(0);
+            second.revoke(held.name(), held.holder().orElseThrow().id());
+            // The rival finds no record, and its insert times out on the uncommitted key.
+            CompletableFuture.runAsync(() -> assertThatThrownBy(() -> run(once, runs::incrementAndGet, second))
+                            .hasCauseInstanceOf(DataAccessException.class))
+                    .join();
+            return runs.incrementAndGet();
+        };
+        assertThatThrownBy(() -> run(once, overtake, first)).hasCauseInstanceOf(LeaseLostException.class);
+
+        run(once, runs::incrementAndGet, first, second);
+        assertThat(runs).hasValue(1);
+    }
+
     static Stream<Arguments> fencedSales() {
         return Stream.concat(Markdown.blocks(), Javadoc.examples())
                 .filter(block -> block.text().contains("fence.commit("))
@@ -188,6 +230,18 @@ class RecipesTest {
     /** Returns the recipe, and one tick of a scheduler, which accepts no checked exception. */
     private static String scheduledJob() {
         return sample("patterns", "hourly-report") + "((Runnable) job).run();";
+    }
+
+    /** Creates a database with the recipe's table, and returns the recipe with the variables that it uses. */
+    private static String workOnce() {
+        String url = "jdbc:h2:mem:" + UUID.randomUUID() + ";DB_CLOSE_DELAY=-1";
+        new JdbcTemplate(new DriverManagerDataSource(url)).execute(sample("patterns", "CREATE TABLE finished_work"));
+        return """
+                var database = new org.springframework.jdbc.datasource.DriverManagerDataSource("%s");
+                var jdbc = new org.springframework.jdbc.core.JdbcTemplate(database);
+                var transactions = new org.springframework.transaction.support.TransactionTemplate(
+                        new org.springframework.jdbc.support.JdbcTransactionManager(database));
+                """.formatted(url) + sample("patterns", "INSERT INTO finished_work");
     }
 
     private static String sample(String page, String marker) {

@@ -28,6 +28,8 @@ import org.h2.jdbcx.JdbcDataSource;
 import org.jspecify.annotations.Nullable;
 import org.redisson.api.RedissonClient;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 import reactor.core.publisher.Mono;
 import redis.clients.jedis.RedisClient;
 
@@ -39,6 +41,7 @@ public abstract class SampleApplication {
     protected final Repository repository = new Repository();
     protected final DataSource dataSource = database();
     protected final JdbcTemplate jdbc = new JdbcTemplate(dataSource);
+    protected final TransactionTemplate transactions = new TransactionTemplate(new JdbcTransactionManager(dataSource));
     protected final JdbcTokenGuard inventory = JdbcTokenGuard.on(dataSource, "inventory", "sku");
 
     // For samples that do not open a client themselves.
