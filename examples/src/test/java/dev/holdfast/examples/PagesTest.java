@@ -28,6 +28,7 @@ class PagesTest {
     private static final List<String> HEADINGS =
             List.of("Connecting", "Options", "Guarantees", "Failure modes", "Limits");
     private static final Path CONFIGURATION = Markdown.ROOT.resolve("docs/configuration.md");
+    private static final Path CREDENTIALS = Markdown.ROOT.resolve("docs/tls-and-credentials.md");
     private static final Pattern LINK = Pattern.compile("\\]\\((?!http)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
     private static final Pattern MYSQL_CLIENT =
@@ -108,10 +109,10 @@ class PagesTest {
         return options.stream().map(Option::name).toList();
     }
 
-    /** Returns the TLS and credential options, which the configuration page documents once for all providers. */
+    /** Returns the TLS and credential options, which one page documents for all providers. */
     private static Map<String, String> connectionOptions() {
-        Map<String, String> options = options(CONFIGURATION, "TLS");
-        options.putAll(options(CONFIGURATION, "Rotating credentials"));
+        Map<String, String> options = options(CREDENTIALS, "TLS");
+        options.putAll(options(CREDENTIALS, "Rotating credentials"));
         return options;
     }
 
