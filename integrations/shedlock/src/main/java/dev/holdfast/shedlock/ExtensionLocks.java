@@ -6,6 +6,7 @@ import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -20,6 +21,14 @@ import java.util.function.UnaryOperator;
 final class ExtensionLocks {
     /** Leaves room for the suffix in a lock name. */
     private static final int MAX_TASK_NAME_BYTES = 1000;
+
+    /** Marks a request as the adapter's own, so that the starter does not warn of its release inside a transaction. */
+    private static final class Owner implements ThreadOwner {
+        @Override
+        public boolean actsFor(Thread thread) {
+            return false;
+        }
+    }
 
     private final LockClient client;
     private final List<String> names;
@@ -46,7 +55,8 @@ final class ExtensionLocks {
     Optional<Lease> acquire(UnaryOperator<LockRequest> limits) throws InterruptedException {
         for (String name : names) {
             if (client.inspect(name).map(status -> status.holder().isEmpty()).orElse(false)) {
-                Optional<Lease> lease = client.tryAcquire(limits.apply(LockRequest.of(name)));
+                Optional<Lease> lease =
+                        client.tryAcquire(limits.apply(LockRequest.of(name).owner(new Owner())));
                 if (lease.isPresent()) {
                     return lease;
                 }

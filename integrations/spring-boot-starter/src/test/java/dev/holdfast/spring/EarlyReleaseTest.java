@@ -8,14 +8,18 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.testing.LoggedWarnings;
+import dev.holdfast.shedlock.HoldfastLockProvider;
 import dev.holdfast.spring.integration.HoldfastLockRegistry;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.locks.Lock;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Named;
@@ -23,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.Banner;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -291,6 +296,31 @@ class EarlyReleaseTest {
                 .singleElement()
                 .asString()
                 .contains("of dev.holdfast.spring.EarlyReleaseTest.namesTheCallerOfATemplate ");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"shop.Stock.sell$shop", "shop.Stock.sell-WZ4Q5Ns", "shop.Stock.l\u00f6schen"})
+    void namesAMethodWithUnusualCharacters(String method) {
+        TransactionTemplate template = new TransactionTemplate(context.getBean(PlatformTransactionManager.class));
+        template.setName(method);
+        template.executeWithoutResult(status -> perform(this::lockBriefly));
+        assertThat(warnings.messages()).singleElement().asString().contains("of " + method + " ");
+    }
+
+    @Test
+    void ignoresTheExtensionLocksOfShedLock() {
+        SimpleLock[] job = {
+            new HoldfastLockProvider(locks)
+                    .lock(new LockConfiguration(Instant.now(), "job", Duration.ofMinutes(1), Duration.ZERO))
+                    .orElseThrow()
+        };
+        service.write(() -> {
+            for (int hours : new int[] {1, 10, 100}) {
+                job[0] = job[0].extend(Duration.ofHours(hours), Duration.ZERO).orElseThrow();
+            }
+        });
+        job[0].unlock();
+        assertThat(warnings.messages()).isEmpty();
     }
 
     @Test

@@ -17,7 +17,12 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** Warns if a transaction commits after a lock that it took from the client, without the annotation, was released. */
 public final class EarlyReleases implements GrantObserver {
-    private static final Pattern METHOD_NAME = Pattern.compile("[\\p{javaJavaIdentifierPart}.]+\\.\\p{L}\\w*");
+    /** Matches the name that {@code @Transactional} gives a transaction, also for the mangled methods of Kotlin. */
+    private static final Pattern METHOD_NAME =
+            Pattern.compile("\\S+\\.\\p{javaJavaIdentifierStart}[\\p{javaJavaIdentifierPart}-]*");
+
+    /** Bounds the memory of a long transaction. One released lock suffices for the warning. */
+    private static final int MAX_WATCHED_GRANTS = 100;
 
     private final Map<OpenTransaction, Watch> watches = new ConcurrentHashMap<>();
     private final Set<String> warnedMethods = ConcurrentHashMap.newKeySet();
@@ -57,9 +62,8 @@ public final class EarlyReleases implements GrantObserver {
             this.transaction = transaction;
         }
 
-        /** One released lock suffices for the warning, so a loop over many locks does not fill the list. */
         void add(Grant grant) {
-            if (grants.isEmpty() || !grants.get(grants.size() - 1).isReleased()) {
+            if (grants.size() < MAX_WATCHED_GRANTS) {
                 grants.add(grant);
             }
         }
@@ -83,10 +87,15 @@ public final class EarlyReleases implements GrantObserver {
         public void afterCompletion(int status) {
             watches.remove(transaction);
             if (releasedEarly != null && status == STATUS_COMMITTED) {
-                boolean namedAfterMethod = transactionName != null
-                        && METHOD_NAME.matcher(transactionName).matches();
-                warnOnce(namedAfterMethod ? transactionName : committingMethod(), releasedEarly);
+                warnOnce(method(), releasedEarly);
             }
+        }
+
+        private String method() {
+            return transactionName != null
+                            && METHOD_NAME.matcher(transactionName).matches()
+                    ? transactionName
+                    : committingMethod();
         }
     }
 
@@ -107,7 +116,7 @@ public final class EarlyReleases implements GrantObserver {
                     method,
                     "The transaction of " + method + " committed after " + LockRequest.of(lock) + ", which was acquired"
                             + " inside it, had been released. The next holder does not see the uncommitted writes, and"
-                            + " can repeat or overwrite them. Move the lock outside the transaction: use"
+                            + " can repeat or overwrite them. Remove the inner lock call, and instead put"
                             + " @DistributedLock on that method, or call the method inside LockClient.run. If the lock"
                             + " protects no write of this transaction");
         }
