@@ -233,6 +233,19 @@ class FrameworksIT {
         }
     }
 
+    /** A sequence counts the attempts, because a rollback does not reset it. */
+    @Test
+    void micronautRetriesAFailedOrderAndSkipsNoOther() throws Exception {
+        jdbc.execute("CREATE SEQUENCE attempt; ALTER TABLE sale ADD CHECK (CASE sku WHEN " + (FIRST_ORDER + 10)
+                + " THEN nextval('attempt') > 3 ELSE true END)");
+        assertThat(kafka("fill", topic, FIRST_ORDER + " 30")).isEqualTo(30);
+        try (Consumer.Run shop = start("micronaut")) {
+            shop.awaitLog("(?m)^ready");
+            Wait.until("the last order is sold", () -> sales().contains(FIRST_ORDER + 29));
+            assertThat(sales()).hasSize(30).doesNotHaveDuplicates();
+        }
+    }
+
     /** With one processor, Micronaut's scheduler has two threads by default. */
     @Test
     void slowJobsDoNotDelayMicronautsJob() throws Exception {

@@ -74,7 +74,12 @@ public final class FencedSale {
                         fenced ? TransactionFence.claim(locks, lease, database, Duration.ofSeconds(10)) : null;
                 Connection connection = database.getConnection()) {
             connection.setAutoCommit(false);
-            try {
+            // A pool may lend the connection again as it is, and its next borrower would commit a failed sale.
+            AutoCloseable reset = () -> {
+                connection.rollback();
+                connection.setAutoCommit(true);
+            };
+            try (reset) {
                 JdbcTemplate transaction = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
                 int stock = stock(transaction);
                 afterRead.run(lease);
@@ -85,10 +90,6 @@ public final class FencedSale {
                     lease.ensureHeld(); // Passes, because no renewal has revealed the loss yet.
                     connection.commit();
                 }
-            } finally {
-                // A pool may lend the connection again as it is, and its next borrower would commit a failed sale.
-                connection.rollback();
-                connection.setAutoCommit(true);
             }
         }
     }

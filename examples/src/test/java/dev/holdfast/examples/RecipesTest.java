@@ -19,6 +19,7 @@ import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
+import java.sql.SQLRecoverableException;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
@@ -175,9 +176,11 @@ class RecipesTest {
     static Stream<Arguments> fencedSales() {
         return Stream.concat(Markdown.blocks(), Javadoc.examples())
                 .filter(block -> block.text().contains("fence.commit("))
-                .flatMap(
-                        block -> Stream.of(new SQLException("the sale fails"), new StackOverflowError("the sale fails"))
-                                .map(failure -> Arguments.of(block, failure)));
+                .flatMap(block -> Stream.of(
+                                new SQLException("the sale fails"),
+                                new SQLRecoverableException("the connection breaks"),
+                                new StackOverflowError("the sale fails"))
+                        .map(failure -> Arguments.of(block, failure)));
     }
 
     /** Tomcat JDBC lends a returned connection as it is, with its mode and its open transaction. */
@@ -194,6 +197,7 @@ class RecipesTest {
                     static Throwable failure;
                     static void sell(Connection connection, int sku) throws SQLException {
                         connection.createStatement().execute("INSERT INTO log VALUES ('" + (failure == null ? "sale" : "failed sale") + "')");
+                        if (failure instanceof SQLRecoverableException) connection.unwrap(Connection.class).close();
                         if (failure instanceof SQLException e) throw e;
                         if (failure instanceof Error e) throw e;
                     }

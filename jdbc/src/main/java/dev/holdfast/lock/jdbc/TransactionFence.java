@@ -27,12 +27,13 @@ import org.springframework.dao.DataAccessException;
  *         Connection connection = dataSource.getConnection()) {
  *     boolean autoCommit = connection.getAutoCommit();
  *     connection.setAutoCommit(false);
- *     try {
- *         sell(connection, 42);       // reads and writes on this connection
- *         fence.commit(connection);   // throws LeaseLostException if another holder has started
- *     } finally {
+ *     AutoCloseable reset = () -> {
  *         connection.rollback();      // undoes a sale that has failed
  *         connection.setAutoCommit(autoCommit);
+ *     };
+ *     try (reset) {
+ *         sell(connection, 42);       // reads and writes on this connection
+ *         fence.commit(connection);   // throws LeaseLostException if another holder has started
  *     }
  * }
  * }</pre>
