@@ -44,8 +44,9 @@ class PagesTest {
 
     /** Returns the provider's page, or for MySQL the page of each mode. */
     private static Stream<Path> pagesOf(LockProvider provider) {
-        Stream<String> names =
-                provider.scheme().equals("mysql") ? Stream.of("mysql", "mysql-named-locks") : Stream.of(provider.scheme());
+        Stream<String> names = provider.scheme().equals("mysql")
+                ? Stream.of("mysql", "mysql-named-locks")
+                : Stream.of(provider.scheme());
         return names.map(name -> Markdown.ROOT.resolve("docs/backends/" + name + ".md"));
     }
 
