@@ -11,7 +11,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -20,8 +19,9 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
+import java.util.function.LongSupplier;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
@@ -139,34 +139,31 @@ final class ServerSurvey {
     boolean anyLacksQuorum(Collection<InetSocketAddress> hosts, long deadline) throws InterruptedException {
         AtomicBoolean found = new AtomicBoolean();
         inParallel(hosts, deadline, host -> {
-            try {
-                for (InetAddress address : InetAddress.getAllByName(host.getHostString())) {
-                    String status = status(host, address, deadline);
-                    if (status.contains("not currently serving requests") || status.contains("Mode: read-only")) {
-                        found.set(true);
-                    }
-                }
-            } catch (UnknownHostException e) {
-                // The name leads to no server.
+            if (statuses(host, () -> deadline)
+                    .anyMatch(status ->
+                            status.contains("not currently serving requests") || status.contains("Mode: read-only"))) {
+                found.set(true);
             }
         });
         return found.get();
     }
 
-    /** Returns the versions at the IP addresses of a host. A server without a quorum reports none. */
-    Set<String> versions(InetSocketAddress host) {
-        Set<String> versions = new HashSet<>();
+    /** Returns the version of each voter at the IP addresses of a host. A server without a quorum reports none. */
+    List<String> versions(InetSocketAddress host) {
+        return statuses(host, () -> time.nanoTime() + settings.operationTimeout())
+                .filter(status -> !status.contains("Mode: observer"))
+                .flatMap(status -> VERSION.matcher(status).results())
+                .map(version -> version.group(1))
+                .toList();
+    }
+
+    private Stream<String> statuses(InetSocketAddress host, LongSupplier deadline) {
         try {
-            for (InetAddress address : InetAddress.getAllByName(host.getHostString())) {
-                Matcher version = VERSION.matcher(status(host, address, time.nanoTime() + settings.operationTimeout()));
-                if (version.find()) {
-                    versions.add(version.group(1));
-                }
-            }
-        } catch (UnknownHostException e) {
-            // The name leads to no server.
+            return Stream.of(InetAddress.getAllByName(host.getHostString()))
+                    .map(address -> status(host, address, deadline.getAsLong()));
+        } catch (UnknownHostException leadsToNoServer) {
+            return Stream.empty();
         }
-        return versions;
     }
 
     /** Returns the response to {@code srvr}, the one command that servers allow by default, or an empty string. */

@@ -4,15 +4,19 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Reads the servers' versions in the background, so that a silent server delays no probe. A host keeps its versions
- * while it reports none, so an outage does not change the guarantees. This class is thread-safe.
+ * while one of its servers is silent, so an outage does not change the guarantees. This class is thread-safe.
  */
 final class ServerVersions {
     /** Longer than the interval of probes, because a server logs every {@code srvr} command. */
@@ -20,14 +24,26 @@ final class ServerVersions {
 
     private static final long MAX_WAIT = Duration.ofMillis(250).toNanos();
 
-    private final ServerSurvey survey;
+    /** The servers behind one name, and the versions among them. */
+    private record Host(int servers, Set<String> versions) {
+        Host after(Host reading) {
+            return reading.servers >= servers
+                    ? reading
+                    : new Host(
+                            servers,
+                            Stream.concat(versions.stream(), reading.versions.stream())
+                                    .collect(Collectors.toSet()));
+        }
+    }
+
+    private final Function<InetSocketAddress, List<String>> survey;
     private final TimeSource time;
     private final Runnable onChange;
-    private final Map<InetSocketAddress, Set<String>> byHost = new ConcurrentHashMap<>();
+    private final Map<InetSocketAddress, Host> byHost = new ConcurrentHashMap<>();
     private volatile CompletableFuture<?> reading = CompletableFuture.completedFuture(null);
     private volatile long nextReadAt;
 
-    ServerVersions(ServerSurvey survey, TimeSource time, Runnable onChange) {
+    ServerVersions(Function<InetSocketAddress, List<String>> survey, TimeSource time, Runnable onChange) {
         this.survey = survey;
         this.time = time;
         this.onChange = onChange;
@@ -52,8 +68,10 @@ final class ServerVersions {
     }
 
     private void read(InetSocketAddress host) {
-        Set<String> versions = survey.versions(host);
-        if (!versions.isEmpty() && !versions.equals(byHost.put(host, versions))) {
+        List<String> versions = survey.apply(host);
+        Host before = byHost.get(host);
+        if (!byHost.merge(host, new Host(versions.size(), Set.copyOf(versions)), Host::after)
+                .equals(before)) {
             onChange.run();
         }
     }
@@ -63,8 +81,10 @@ final class ServerVersions {
         time.await(reading, time.nanoTime() + MAX_WAIT);
     }
 
-    /** Returns the versions, such as 3.9.4, of each host that has reported any. */
+    /** Returns the possible versions, such as 3.9.4, of each voter that has reported one. */
     List<Set<String>> known() {
-        return List.copyOf(byHost.values());
+        return byHost.values().stream()
+                .flatMap(host -> Collections.nCopies(host.servers(), host.versions()).stream())
+                .toList();
     }
 }

@@ -65,7 +65,7 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
         sessions = new SessionManager(client, settings, watchdog, time, this::connected);
         heartbeat = new SessionHeartbeat(sessions, watchdog, client.leaderContact(), time, this::longestLease);
         activity = new SessionActivityCheck(client, sessions, time, this::requestProbe);
-        versions = new ServerVersions(new ServerSurvey(settings, time), time, this::requestProbe);
+        versions = new ServerVersions(new ServerSurvey(settings, time)::versions, time, this::requestProbe);
         probe = new ZooKeeperProbe(client, sessions, settings, activity, versions, time);
         // The first probe replaces the initial value before the backend is returned.
         lookout = new Lookout(time, new Observed(ZooKeeperGuarantees.DECLARED, List.of()), this::probe);

@@ -76,7 +76,7 @@ final class ZooKeeperGuarantees {
      *
      * @param config the result of reading {@code /zookeeper/config}
      * @param addresses the number of distinct addresses that the client can connect to
-     * @param versions the versions of each host that has reported any
+     * @param versions the possible versions of each voter that has reported one
      * @param unverified whether the {@link SessionActivityCheck} has yet to pass
      */
     static Observed effective(
@@ -174,7 +174,7 @@ final class ZooKeeperGuarantees {
         }
         if (voters == 0 || versions.size() < voters) {
             reasons.add(Observed.ASSUMED + "the servers whose version is unknown run ZooKeeper 3.8.5 or newer, except"
-                    + " 3.9.0, 3.9.1 and 3.9.3; " + versions.size() + " of the client's addresses reported a version"
+                    + " 3.9.0, 3.9.1 and 3.9.3; " + versions.size() + " of the servers reported a version"
                     + " to the command srvr");
         }
     }

@@ -122,7 +122,7 @@ class ZooKeeperGuaranteesIT {
         try (LockClient all = Ensemble.open(ensemble.servers(), SESSION);
                 LockClient two = Ensemble.open(address(0) + "," + address(1), SESSION)) {
             Wait.until("all versions are read", () -> !assumes(all, "version is unknown"));
-            Wait.until("two versions are read", () -> assumes(two, "2 of the client's addresses reported a version"));
+            Wait.until("two versions are read", () -> assumes(two, "2 of the servers reported a version"));
         }
     }
 
