@@ -33,6 +33,7 @@ public final class ScriptCall {
     private final byte[][] keysAndArguments;
     private final long tag = ThreadLocalRandom.current().nextLong(TAG_LIMIT);
 
+    /** Creates a call with a new tag. The keys precede the arguments. */
     public ScriptCall(RedisScript script, byte[]... keysAndArguments) {
         this.script = script;
         this.keysAndArguments = keysAndArguments;
@@ -48,6 +49,7 @@ public final class ScriptCall {
         return new ScriptCall(script, keysAndArguments);
     }
 
+    /** Returns the script that this call runs. */
     public RedisScript script() {
         return script;
     }
