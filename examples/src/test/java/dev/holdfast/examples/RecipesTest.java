@@ -1,10 +1,10 @@
 package dev.holdfast.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
-import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
@@ -36,7 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.dao.DataAccessException;
+import org.springframework.dao.DuplicateKeyException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
@@ -155,22 +155,21 @@ class RecipesTest {
     }
 
     @Test
-    void workIsNotRepeatedAfterALostLease() throws Exception {
+    void onlyOneCallerCommitsTheWorkAfterALostLease() throws Exception {
         String once = workOnce();
         AtomicInteger runs = new AtomicInteger();
         Callable<?> overtake = () -> {
             LockStatus held = second.heldLocks().orElseThrow().get(0);
             second.revoke(held.name(), held.holder().orElseThrow().id());
-            // The rival finds no record, and its insert times out on the uncommitted key.
-            CompletableFuture.runAsync(() -> assertThatThrownBy(() -> run(once, runs::incrementAndGet, second))
-                            .hasCauseInstanceOf(DataAccessException.class))
+            CompletableFuture.runAsync(() -> assertThatCode(() -> run(once, runs::incrementAndGet, second))
+                            .doesNotThrowAnyException())
                     .join();
-            return runs.incrementAndGet();
+            return null;
         };
-        assertThatThrownBy(() -> run(once, overtake, first)).hasCauseInstanceOf(LeaseLostException.class);
+        assertThatThrownBy(() -> run(once, overtake, first)).hasCauseInstanceOf(DuplicateKeyException.class);
 
         run(once, runs::incrementAndGet, first, second);
-        assertThat(runs).hasValue(1);
+        assertThat(runs).as("the runs other than the one that rolled back").hasValue(1);
     }
 
     static Stream<Arguments> fencedSales() {

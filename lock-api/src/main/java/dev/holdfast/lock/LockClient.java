@@ -556,8 +556,7 @@ public final class LockClient implements AutoCloseable {
      *   <li>The remaining leases end: their {@linkplain Lease#onLost loss listeners} are called, and a warning is
      *       logged. A body that still runs ends with {@link LeaseLostException}. A lease without a listener that another
      *       live thread has acquired stays held until its release or the close timeout, but its
-     *       {@link Lease#isHeld()} turns false after half of that timeout, and after at most 5 s. If the close timeout
-     *       is not set, it counts for that lease from the last {@code true}, which extends it by up to half.
+     *       {@link Lease#isHeld()} turns false after half of that timeout, and after at most 5 s.
      *   <li>The locks are released, and the client disconnects. The lock of a body that still runs, or whose
      *       {@linkplain LockRequest#holdAtLeast minimum hold time} has not passed, is left to expire if the backend can
      *       do that. A lock whose release fails becomes free when its lease expires. All futures are completed.
@@ -567,8 +566,8 @@ public final class LockClient implements AutoCloseable {
      * and 200 ms if it waited for a thread.
      *
      * <p><b>A loop on {@code isHeld()}.</b> If the close timeout is not set, {@code isHeld()} turns false after 2.5 s, and
-     * the client then gives the loop up to another 5 s to finish its step. That can add 2.5 s, during which all holders
-     * keep their locks. If that step uses all of its time, as little as 100 ms remains for the releases, so with hundreds
+     * the client then gives the loop up to another 5 s to finish its step. Closing can then take 7.5 s, and all holders
+     * keep their locks for that time. If that step uses all of its time, as little as 100 ms remains for the releases, so with hundreds
      * of locks on a distant server, some expire instead. If the option is set, its value limits both waits together. With
      * {@code close-timeout=5s}, the loop has only 2.5 s for its last step.
      *
