@@ -128,7 +128,11 @@ public final class Holdfast {
         return CommandLine.ExitCode.SOFTWARE;
     }
 
-    @Command(name = "version", mixinStandardHelpOptions = true, description = "Prints the version, like --version.")
+    @Command(
+            name = "version",
+            mixinStandardHelpOptions = true,
+            versionProvider = Version.class,
+            description = "Prints the version, like --version.")
     private static final class VersionCommand implements Runnable {
         @Spec
         private CommandSpec spec = CommandSpec.create();

@@ -27,25 +27,34 @@ final class StrayArgument {
         Collection<String> known = option
                 ? command.options().stream().map(OptionSpec::longestName).toList()
                 : command.subcommands().keySet();
-        // The value of a short option can follow its letter directly, as in -pSECRET.
-        String shown = option && word.matches("(?s)-[^-].+") ? word.substring(0, 2) + "***" : Text.safe(word);
+        String shown = mayContinueSecret(arguments, index) ? "" : option ? optionName(word) : plainWord(word);
+        boolean mayBeProgramsOption = command.userObject() instanceof RunCommand && !arguments.contains("--");
         return "argument " + (index + 1) + (option ? " is an unknown option" : " is unexpected")
-                + (mayContinueSecret(arguments, index) ? "" : ": " + shown) + "."
+                + (shown.isEmpty() ? "." : ": " + Text.shorten(shown) + ".")
                 + nearest(word, known)
                         .map(name -> " Did you mean " + name + "?")
                         .orElse("")
-                + (command.userObject() instanceof RunCommand && !arguments.contains("--")
-                        ? " Put -- before the program, so that the program gets its own options."
-                        : "");
+                + (mayBeProgramsOption ? " If the option is the program's, put -- before the program." : "");
+    }
+
+    /** Hides whatever follows the name, as in {@code -pSECRET} or a quoted {@code '--password SECRET'}. */
+    private static String optionName(String word) {
+        return word.replaceFirst("(?s)^(--[\\w-]*+|-(?!-)\\w?+).+", "$1***");
+    }
+
+    /** Returns an empty string for a word that can be a URI, a login or a setting. */
+    private static String plainWord(String word) {
+        return word.matches("[\\w./-]+") ? word : "";
     }
 
     /** Returns whether the shell may have split a URI at a space in its login or its query, before this argument. */
     private static boolean mayContinueSecret(List<String> arguments, int index) {
         String before = String.join(" ", arguments.subList(0, index));
-        String rest = String.join(" ", arguments.subList(index, arguments.size()));
-        return (before.matches("(?s).*(:|//).*") && rest.contains("@"))
-                || before.contains("?")
-                || Redaction.namesSecret(before);
+        boolean loginEndsLater = arguments.stream()
+                .skip(index)
+                .takeWhile(argument -> !argument.equals("--"))
+                .anyMatch(argument -> argument.contains("@"));
+        return (loginEndsLater && before.matches("(?s).*(:|//).*")) || Redaction.namesSecret(before);
     }
 
     /** Returns the only name that the word abbreviates, or else the name that it misspells. */

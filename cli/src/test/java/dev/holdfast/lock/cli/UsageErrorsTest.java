@@ -135,11 +135,16 @@ class UsageErrorsTest {
                 "list --json redis://h?password=hush|: --json.",
                 "list redis://h orders|argument 3 is unexpected: orders.",
                 "list redis://h --password=hush|: --password.",
+                "list redis://h --password:hush|: --password***.",
+                "list redis://h --password\thush|: --password***.",
+                "list redis://h app:hush|argument 3 is unexpected.",
+                "list redis://h?namespace=a --json|: --json.",
+                "run --name n redis://h --wiat 5s -- rsync a u@h:b|: --wiat.",
                 "list redis://h -phush|: -p***.",
                 "run --name a:b --wiat=5s redis://h -- true|: --wiat. Did you mean --wait?",
                 "run --name n redis://h --holdAtLeast 5s -- true|: --holdAtLeast. Did you mean --hold-at-least?",
                 "run --name n redis://h -w 5 -- true|: -w. Did you mean --wait?",
-                "run --name n redis://h ls -l|: -l. Put -- before the program",
+                "run --name n redis://h ls -l|: -l. If the option is the program's, put -- before the program",
                 "tck --uri memory: --provider target//missing.jar|missing file: target//missing.jar"
             })
     void aMistakeWithoutASecretIsNamed(String command, String message) {
@@ -149,7 +154,7 @@ class UsageErrorsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"help, --help", "help run, run --help", "version, --version"})
+    @CsvSource({"help, --help", "help run, run --help", "version, --version", "version -V, -V"})
     void helpAndVersionAreCommandsToo(String command, String option) {
         ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
         assertThat(result.out()).isNotBlank();
