@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.UUID;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -107,12 +108,13 @@ class ConstantLeaseAdaptersIT {
     }
 
     /** Eight refusals in a row would outlast the leases that can prove exclusion. The lease allows for a slow restart. */
-    @Test
-    void slowRefusalsLeaveTimeToTestACrash() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"8, a pool", "30, one connection"})
+    void slowRefusalsLeaveTimeToTestACrash(int leaseSeconds, String connections) throws Exception {
         System.setProperty(ONLY, "G1_underServerRestart");
         try (Servers durable = Servers.redis(1, "--appendonly", "yes", "--appendfsync", "always")) {
-            assertThat(AdapterTck.of("slow-refusal", durable.nodes(), SlowToRefuse.class)
-                            .lease(Duration.ofSeconds(8))
+            assertThat(AdapterTck.of("slow-refusal", durable.nodes(), SlowToRefuse.class, connections)
+                            .lease(Duration.ofSeconds(leaseSeconds))
                             .verify())
                     .containsPattern("passed: [^:]*server crash");
         }
@@ -150,17 +152,25 @@ class ConstantLeaseAdaptersIT {
     }
 
     static final class SlowToRefuse extends Constant {
-        SlowToRefuse(InetSocketAddress server) {
+        private final Semaphore connections;
+
+        SlowToRefuse(InetSocketAddress server, String connections) {
             super(server);
+            this.connections = new Semaphore(connections.equals("a pool") ? 100 : 1, true);
         }
 
         @Override
         public boolean tryLock(String name, String owner, Duration lease) {
-            boolean granted = lock.tryLock(name, owner, lease);
-            if (!granted) {
-                LockSupport.parkNanos(Duration.ofMillis(1100).toNanos());
+            connections.acquireUninterruptibly();
+            try {
+                boolean granted = lock.tryLock(name, owner, lease);
+                if (!granted) {
+                    LockSupport.parkNanos(Duration.ofMillis(1100).toNanos());
+                }
+                return granted;
+            } finally {
+                connections.release();
             }
-            return granted;
         }
     }
 

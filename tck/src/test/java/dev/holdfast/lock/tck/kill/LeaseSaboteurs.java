@@ -99,11 +99,25 @@ final class LeaseSaboteurs {
         }
     }
 
+    /** Adds a margin to a grant with the default lease. Renewals are correct. */
+    static final class DoubledFirstLease extends BackendInterceptor {
+        @Override
+        AcquireAttempt attempt(AcquireAttempt attempt) {
+            return leased(lease -> lease.toSeconds() == 30 ? lease.multipliedBy(2) : lease)
+                    .attempt(attempt);
+        }
+    }
+
     static List<Saboteur> all() {
         return List.of(
                 Saboteur.of(
                         "adds a renewal to the remaining time",
                         AddedRenewals::new,
+                        "its holder died",
+                        "L8_deadHolderBlocksForItsLeaseOnly"),
+                Saboteur.of(
+                        "doubles a long lease until its first renewal",
+                        DoubledFirstLease::new,
                         "its holder died",
                         "L8_deadHolderBlocksForItsLeaseOnly"),
                 Saboteur.of(

@@ -70,13 +70,13 @@ public interface EnvironmentChecks {
 
     /** Returns an ending for names that locales and charsets treat differently. Only a provider must accept any (M1). */
     private static String hardestSuffix(CheckContext ctx, TestClient client) throws InterruptedException {
-        for (String suffix : List.of("-Ii-\u00e9", "-Ii", "-i")) {
+        for (String suffix : List.of("-Ii-\u00e9", "-Ii")) {
             if (!ctx.isAdapter() || accepts(client, ctx.request(ctx.newLockName() + suffix))) {
                 return suffix;
             }
             ctx.log("the adapter does not accept a name that ends with " + suffix);
         }
-        return "";
+        return "-i";
     }
 
     private static boolean accepts(TestClient client, LockRequest request) throws InterruptedException {

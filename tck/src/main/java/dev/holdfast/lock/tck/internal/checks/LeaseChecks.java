@@ -20,6 +20,7 @@ import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
+import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
 import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
@@ -29,6 +30,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -251,18 +253,24 @@ public interface LeaseChecks {
         boolean useDefaultLease = ctx.clock().isVirtual() || ctx.rounds(0, 1) == 1;
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
-        String x = ctx.newLockName();
+        TestClient c = ctx.newClient();
+        Function<String, LockRequest> request =
+                useDefaultLease && ctx.effective().hold() != HoldModel.SESSION ? LockRequest::of : ctx::request;
+        // If renewals add to the remaining time instead of restarting it, this lock gets several leases.
+        Lease renewed = a.assertAcquires(request.apply(ctx.newLockName()));
+        ctx.sleep(renewed.duration().multipliedBy(2));
         String unwatched = ctx.newLockName();
         a.assertAcquires(ctx.request(unwatched));
-        Lease held = a.assertAcquires(
-                useDefaultLease && ctx.effective().hold() != HoldModel.SESSION ? LockRequest.of(x) : ctx.request(x));
+        Lease fresh = a.assertAcquires(request.apply(ctx.newLockName()));
         Duration bound = useDefaultLease ? ctx.effective().orphanBound() : ctx.serverExpiry();
-        // Renewals that add to the remaining time, instead of restarting it, now leave more than a lease.
-        ctx.sleep(held.duration().multipliedBy(2));
-        ctx.log("A dies holding " + Describe.lease(held));
+        ctx.log("A dies holding " + Describe.lease(fresh) + " and " + Describe.lease(renewed));
         a.partition();
-        b.assertAcquiresWithin(
-                bound.plus(ctx.handoffLimit()), ctx.request(x), "its holder died longer than " + bound + " ago");
+        Duration limit = bound.plus(ctx.handoffLimit());
+        String reason = "its holder died longer than " + bound + " ago";
+        Task<Lease> second = ctx.startTask(
+                "a caller of " + c, () -> c.assertAcquiresWithin(limit, ctx.request(renewed.name()), reason));
+        b.assertAcquiresWithin(limit, ctx.request(fresh.name()), reason);
+        second.get(limit.plus(CheckContext.LONG_WAIT));
         LeaseProbe.assertFreeForNewClient(ctx, unwatched);
     }
 

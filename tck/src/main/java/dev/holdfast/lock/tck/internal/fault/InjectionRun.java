@@ -251,18 +251,10 @@ final class InjectionRun {
     private void probe(TestClient rival, List<Lease> lastGrants, List<Lease> leases) throws Exception {
         long from = ctx.now();
         List<TestClient> contenders = new ArrayList<>();
-        tryOpenClient(from).ifPresent(contenders::add);
+        tryOpenClient("operation-timeout=2s", from).ifPresent(contenders::add);
         clients.addAll(contenders);
         contenders.add(rival);
-        // These leases can refute a claim but prove none, because they may have been granted after the fault. Probing
-        // them one by one could outlast the leases that can prove it.
-        TestClient first = contenders.get(0);
-        Parallel.forEach(
-                ctx.clock(),
-                lastGrants,
-                lease -> tryUntilResponse(first, ctx.request(lease.name()), from)
-                        .lease()
-                        .ifPresent(first::release));
+        probeLastGrants(contenders.get(0), lastGrants, from);
         for (Lease lease : leases) {
             for (TestClient contender : contenders) {
                 probeHeldLock(contender, lease, from);
@@ -273,6 +265,25 @@ final class InjectionRun {
                 probeFreeLock(contender, name, from);
             }
         }
+    }
+
+    /** These leases can refute a claim but prove none, because they may have been granted after the fault. */
+    private void probeLastGrants(TestClient contender, List<Lease> grants, long from) throws Exception {
+        if (!ctx.isAdapter() || grants.isEmpty()) {
+            for (Lease lease : grants) {
+                tryAndRelease(contender, lease, from);
+            }
+            return;
+        }
+        // One by one, slow refusals could outlast a constant lease. The long timeout lets the calls queue for a single
+        // connection, because the grant to an abandoned call would go unnoticed.
+        Optional<TestClient> patient = tryOpenClient(REFUSAL_TIMEOUT, from);
+        patient.ifPresent(clients::add);
+        Parallel.forEach(ctx.clock(), grants, lease -> tryAndRelease(patient.orElse(contender), lease, from));
+    }
+
+    private void tryAndRelease(TestClient contender, Lease lease, long from) throws Exception {
+        tryUntilResponse(contender, ctx.request(lease.name()), from).lease().ifPresent(contender::release);
     }
 
     private void probeHeldLock(TestClient contender, Lease lease, long from) throws Exception {
@@ -322,10 +333,10 @@ final class InjectionRun {
     }
 
     /** Opens a client, or returns empty if the servers accept none during the fault. */
-    private Optional<TestClient> tryOpenClient(long from) throws Exception {
+    private Optional<TestClient> tryOpenClient(String timeout, long from) throws Exception {
         while (true) {
             try {
-                return Optional.of(ctx.newClient("operation-timeout=2s"));
+                return Optional.of(ctx.newClient(timeout));
             } catch (LockException e) {
                 ctx.log("a new client cannot be opened: " + e.getMessage());
                 if (isPastRetryLimit(from)) {
