@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.redis.client.RedisScript;
+import dev.holdfast.lock.testing.redis.TaggedScripts;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -31,12 +32,10 @@ class RedisGrantScriptIT {
 
     private static Object acquire(Jedis server, String replicationId) {
         RedisScript script = RedisLayout.HOLDFAST.acquire;
-        // The last argument and the first element of the response are the call's tag.
-        Object tagged = server.eval(
-                new String(script.source(), StandardCharsets.UTF_8),
-                List.of(KEY, COUNTER),
-                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":", "1"));
-        return ((List<?>) tagged).get(1);
+        return TaggedScripts.run(
+                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":"),
+                tagged -> server.eval(
+                        new String(script.source(), StandardCharsets.UTF_8), List.of(KEY, COUNTER), tagged));
     }
 
     private static String replicationId(Jedis server) {

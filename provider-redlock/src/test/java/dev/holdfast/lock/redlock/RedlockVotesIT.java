@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.lock.testing.redis.TaggedScripts;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -217,11 +218,12 @@ class RedlockVotesIT extends SharedNodes {
         List<String> keys = script == RedlockScripts.ACQUIRE
                 ? List.of(key, "holdfast:revoked:me", "holdfast:promoted", queue)
                 : List.of(key, queue).subList(0, script.keyCount());
-        // The last arguments say that the caller does not wait, and give the call's tag.
-        List<String> all = Stream.concat(Stream.of(arguments), Stream.of("", "0", "0", "1"))
-                .toList();
-        Object tagged =
-                servers.admin(0, admin -> admin.eval(new String(script.source(), StandardCharsets.UTF_8), keys, all));
-        return ((List<?>) tagged).get(1);
+        // The last arguments say that the caller does not wait.
+        List<String> all =
+                Stream.concat(Stream.of(arguments), Stream.of("", "0", "0")).toList();
+        return TaggedScripts.run(
+                all,
+                tagged -> servers.admin(
+                        0, admin -> admin.eval(new String(script.source(), StandardCharsets.UTF_8), keys, tagged)));
     }
 }

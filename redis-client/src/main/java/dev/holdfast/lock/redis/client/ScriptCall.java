@@ -2,6 +2,9 @@ package dev.holdfast.lock.redis.client;
 
 import static dev.holdfast.lock.redis.client.RedisScript.utf8;
 
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
@@ -15,23 +18,28 @@ import org.jspecify.annotations.Nullable;
  * outcome is unknown, and the connection must be replaced. An error response has no tag, but confirms no lease either.
  */
 public final class ScriptCall {
-    /** Encloses each script, so that the script itself sees no tag. A one-line prefix keeps the line numbers in errors. */
+    /**
+     * Encloses each script, so that the script itself sees no tag. A one-line prefix keeps the line numbers in errors. A
+     * number or a string is appended to the tag, because an array costs the server more time.
+     */
     static final String TAGGED_SOURCE = """
-            local tag = tonumber(table.remove(ARGV)) local function main() %s
+            local tag = table.remove(ARGV) local function main() %s
             end
             local result = main()
-            return type(result) == 'table' and result.err and result or { tag, result }
+            local kind = type(result)
+            if kind == 'table' then
+              return result.err and result or { result, tag }
+            end
+            return kind == 'number' and string.format('%%s:%%.0f', tag, result) or tag .. '$' .. result
             """;
-
-    /** Lua's numbers are exact below this value. */
-    private static final long TAG_LIMIT = 1L << 53;
 
     private static final byte[] EVAL = utf8("EVAL");
     private static final byte[] EVALSHA = utf8("EVALSHA");
 
     private final RedisScript script;
     private final byte[][] keysAndArguments;
-    private final long tag = ThreadLocalRandom.current().nextLong(TAG_LIMIT);
+    private final byte[] tag =
+            utf8(HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong()));
 
     /** Creates a call with a new tag. The keys precede the arguments. */
     public ScriptCall(RedisScript script, byte[]... keysAndArguments) {
@@ -61,17 +69,23 @@ public final class ScriptCall {
         words[1] = withSource ? script.source() : script.sha();
         words[2] = script.keys();
         System.arraycopy(keysAndArguments, 0, words, 3, keysAndArguments.length);
-        words[words.length - 1] = utf8(Long.toString(tag));
+        words[words.length - 1] = tag;
         return words;
     }
 
     /** Returns the script's result, or null if the response belongs to another request. */
     public @Nullable Object resultIn(@Nullable Object response) {
-        return response instanceof List<?> parts
-                        && parts.size() == 2
-                        && parts.get(0) instanceof Long echoed
-                        && echoed == tag
-                ? parts.get(1)
-                : null;
+        if (response instanceof List<?> parts) {
+            return parts.size() == 2 && parts.get(1) instanceof byte[] echoed && Arrays.equals(echoed, tag)
+                    ? parts.get(0)
+                    : null;
+        }
+        if (!(response instanceof byte[] bytes)
+                || bytes.length <= tag.length
+                || !Arrays.equals(bytes, 0, tag.length, tag, 0, tag.length)) {
+            return null;
+        }
+        byte[] result = Arrays.copyOfRange(bytes, tag.length + 1, bytes.length);
+        return bytes[tag.length] == ':' ? Long.valueOf(new String(result, StandardCharsets.US_ASCII)) : result;
     }
 }
