@@ -10,7 +10,7 @@ import java.util.List;
 final class Releases {
     static final List<String> ALL = List.of(
             "584b18c", "d6de9ce", "1c57a5f", "ae1892e", "40cac1e", "1a5e13c", "738e1f1", "ca11a95", "eb280d6",
-            "d18fc0d");
+            "d18fc0d", "2fe0e0e");
     static final String LATEST = ALL.get(ALL.size() - 1);
 
     private Releases() {}
