@@ -8,7 +8,6 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.jdbc.TransactionFence;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
-import java.sql.Connection;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.UUID;
@@ -25,6 +24,7 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 public final class FencedSale {
     private static final Logger LIBRARY_LOGGER = Logger.getLogger("dev.holdfast.lock");
     private static final LockRequest CHAIR = LockRequest.of("chair").lease(Duration.ofMinutes(10));
+    private static final String SET_STOCK = "UPDATE chair SET stock = ?";
     private static final int STOCK = 10;
     private static final int BY_A = 1;
     private static final int BY_B = 3;
@@ -69,27 +69,21 @@ public final class FencedSale {
     }
 
     private void sell(LockClient locks, int quantity, LockClient.Body<Exception> afterRead) throws Exception {
-        try (Lease lease = locks.acquire(CHAIR);
-                TransactionFence fence =
-                        fenced ? TransactionFence.claim(locks, lease, database, Duration.ofSeconds(10)) : null;
-                Connection connection = database.getConnection()) {
-            connection.setAutoCommit(false);
-            // A pool may lend the connection again as it is, and its next borrower would commit a failed sale.
-            AutoCloseable reset = () -> {
-                connection.rollback();
-                connection.setAutoCommit(true);
-            };
-            try (reset) {
-                JdbcTemplate transaction = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
-                int stock = stock(transaction);
-                afterRead.run(lease);
-                transaction.update("UPDATE chair SET stock = ?", stock - quantity);
-                if (fence != null) {
-                    fence.commit(connection);
-                } else {
-                    lease.ensureHeld(); // Passes, because no renewal has revealed the loss yet.
-                    connection.commit();
+        try (Lease lease = locks.acquire(CHAIR)) {
+            if (fenced) {
+                try (TransactionFence fence = TransactionFence.claim(locks, lease, database, Duration.ofSeconds(10))) {
+                    fence.inTransaction(connection -> {
+                        JdbcTemplate transaction = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
+                        int stock = stock(transaction);
+                        afterRead.run(lease);
+                        transaction.update(SET_STOCK, stock - quantity);
+                    });
                 }
+            } else {
+                int stock = stock(jdbc);
+                afterRead.run(lease);
+                lease.ensureHeld(); // Passes, because no renewal has revealed the loss yet.
+                jdbc.update(SET_STOCK, stock - quantity);
             }
         }
     }

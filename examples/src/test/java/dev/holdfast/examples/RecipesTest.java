@@ -1,5 +1,7 @@
 package dev.holdfast.examples;
 
+import static dev.holdfast.examples.Recipes.CLASS_PATH;
+import static dev.holdfast.examples.Recipes.sample;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -14,9 +16,7 @@ import dev.holdfast.lock.testing.Jvm;
 import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.Method;
-import java.net.URL;
 import java.net.URLClassLoader;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.sql.SQLRecoverableException;
@@ -28,8 +28,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
-import javax.tools.ToolProvider;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,14 +42,19 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** Runs the guides' recipes from the text of their pages, on the memory backend. */
 class RecipesTest {
-    private static final String CLASS_PATH = System.getProperty("java.class.path");
-
     private final String uri = "memory://" + UUID.randomUUID();
     private final LockClient first = LockProviders.open(uri);
     private final LockClient second = LockProviders.open(uri);
 
     @TempDir
     private Path folder;
+
+    private Recipes recipes;
+
+    @BeforeEach
+    void open() {
+        recipes = new Recipes(folder);
+    }
 
     @AfterEach
     void close() {
@@ -59,7 +64,8 @@ class RecipesTest {
 
     @Test
     void firstProgramPrintsTheDocumentedOutput() throws Exception {
-        compile("FirstLock", sample("getting-started", "class FirstLock")).close();
+        recipes.compile("FirstLock", sample("getting-started", "class FirstLock"))
+                .close();
         String out = Jvm.java("-cp", folder + File.pathSeparator + CLASS_PATH, "example.FirstLock")
                 .with(List.of("memory:"))
                 .run();
@@ -69,7 +75,7 @@ class RecipesTest {
     @ParameterizedTest
     @ValueSource(strings = {"busy", "leaseLost"})
     void applicationTestPasses(String method) throws Exception {
-        try (URLClassLoader loader = compile("ImportTest", sample("testing", "class ImportTest"))) {
+        try (URLClassLoader loader = recipes.compile("ImportTest", sample("testing", "class ImportTest"))) {
             Class<?> type = loader.loadClass("example.ImportTest");
             Object test = type.getConstructor().newInstance();
             try {
@@ -83,7 +89,7 @@ class RecipesTest {
     @Test
     void lateInstanceSkipsTheTick() throws Exception {
         AtomicInteger runs = new AtomicInteger();
-        run(scheduledJob(), runs::incrementAndGet, first, second);
+        recipes.run(scheduledJob(), runs::incrementAndGet, first, second);
         assertThat(runs).hasValue(1);
     }
 
@@ -96,7 +102,7 @@ class RecipesTest {
                 return overtaken.getAndSet(next.isHeld());
             }
         };
-        run(job, hang, first);
+        recipes.run(job, hang, first);
         assertThat(overtaken).isTrue();
     }
 
@@ -105,7 +111,7 @@ class RecipesTest {
         LockRequest nightly = LockRequest.of("nightly");
         try (Lease stuck = first.acquire(nightly)) {
             assertThat(second.tryAcquire(nightly)).isEmpty();
-            run(sample("operations", "locks.inspect"), () -> 0, second);
+            recipes.run(sample("operations", "locks.inspect"), () -> 0, second);
             try (Lease next = second.tryAcquire(nightly).orElseThrow()) {
                 assertThat(next.token()).isGreaterThan(stuck.token());
             }
@@ -120,7 +126,8 @@ class RecipesTest {
             runs.incrementAndGet();
             return second.revoke(held.name(), held.holder().orElseThrow().id());
         };
-        assertThat(run(sample("operations", "retryLater"), loseTheLock, first)).isZero();
+        assertThat(recipes.run(sample("operations", "retryLater"), loseTheLock, first))
+                .isZero();
         assertThat(runs).hasValue(1);
     }
 
@@ -128,7 +135,7 @@ class RecipesTest {
     void busyLockIsRetried() throws Exception {
         AtomicInteger runs = new AtomicInteger();
         try (Lease busy = second.acquire(LockRequest.of("nightly-report"))) {
-            assertThat(run(sample("operations", "retryLater"), runs::incrementAndGet, first))
+            assertThat(recipes.run(sample("operations", "retryLater"), runs::incrementAndGet, first))
                     .isOne();
         }
         assertThat(runs).hasValue(0);
@@ -137,7 +144,7 @@ class RecipesTest {
     @Test
     void finishedWorkIsNotRepeated() throws Exception {
         AtomicInteger runs = new AtomicInteger();
-        run(workOnce(), runs::incrementAndGet, first, second, first);
+        recipes.run(workOnce(), runs::incrementAndGet, first, second, first);
         assertThat(runs).hasValue(1);
     }
 
@@ -147,10 +154,10 @@ class RecipesTest {
         Callable<?> fail = () -> {
             throw new IOException("the work fails");
         };
-        assertThatThrownBy(() -> run(once, fail, first)).hasRootCauseMessage("the work fails");
+        assertThatThrownBy(() -> recipes.run(once, fail, first)).hasRootCauseMessage("the work fails");
 
         AtomicInteger runs = new AtomicInteger();
-        run(once, runs::incrementAndGet, second);
+        recipes.run(once, runs::incrementAndGet, second);
         assertThat(runs).hasValue(1);
     }
 
@@ -161,20 +168,20 @@ class RecipesTest {
         Callable<?> overtake = () -> {
             LockStatus held = second.heldLocks().orElseThrow().get(0);
             second.revoke(held.name(), held.holder().orElseThrow().id());
-            CompletableFuture.runAsync(() -> assertThatCode(() -> run(once, runs::incrementAndGet, second))
+            CompletableFuture.runAsync(() -> assertThatCode(() -> recipes.run(once, runs::incrementAndGet, second))
                             .doesNotThrowAnyException())
                     .join();
             return null;
         };
-        assertThatThrownBy(() -> run(once, overtake, first)).hasCauseInstanceOf(DuplicateKeyException.class);
+        assertThatThrownBy(() -> recipes.run(once, overtake, first)).hasCauseInstanceOf(DuplicateKeyException.class);
 
-        run(once, runs::incrementAndGet, first, second);
+        recipes.run(once, runs::incrementAndGet, first, second);
         assertThat(runs).as("the runs other than the one that rolled back").hasValue(1);
     }
 
     static Stream<Arguments> fencedSales() {
         return Stream.concat(Markdown.blocks(), Javadoc.examples())
-                .filter(block -> block.text().contains("fence.commit("))
+                .filter(block -> block.text().contains("fence.inTransaction("))
                 .flatMap(block -> Stream.of(
                                 new SQLException("the sale fails"),
                                 new SQLRecoverableException("the connection breaks"),
@@ -200,7 +207,8 @@ class RecipesTest {
                         if (failure instanceof SQLException e) throw e;
                         if (failure instanceof Error e) throw e;
                     }
-                    public static void run(LockClient locks, javax.sql.DataSource dataSource, Throwable thrown) throws Exception {
+                    public static void run(LockClient locks, javax.sql.DataSource dataSource, Throwable thrown)
+                            throws InterruptedException, SQLException {
                         failure = thrown;
                         %s
                     }
@@ -209,7 +217,7 @@ class RecipesTest {
         var pool = new org.apache.tomcat.jdbc.pool.DataSource();
         pool.setDriverClassName("org.h2.Driver");
         pool.setUrl("jdbc:h2:mem:" + UUID.randomUUID());
-        try (URLClassLoader loader = compile("Sale", source)) {
+        try (URLClassLoader loader = recipes.compile("Sale", source)) {
             Method sell =
                     loader.loadClass("Sale").getMethod("run", LockClient.class, DataSource.class, Throwable.class);
             JdbcTemplate pooled = new JdbcTemplate(pool);
@@ -245,49 +253,5 @@ class RecipesTest {
                 var transactions = new org.springframework.transaction.support.TransactionTemplate(
                         new org.springframework.jdbc.support.JdbcTransactionManager(database));
                 """.formatted(url) + sample("patterns", "INSERT INTO finished_work");
-    }
-
-    private static String sample(String page, String marker) {
-        return Markdown.blocks(Markdown.ROOT.resolve("docs/" + page + ".md")).stream()
-                .map(Markdown.Block::text)
-                .filter(text -> text.contains(marker))
-                .findFirst()
-                .orElseThrow();
-    }
-
-    /**
-     * Runs the statements on each client in turn, with {@code work} as the method {@code report()}. Returns how often
-     * they called {@code retryLater()}.
-     */
-    private int run(String statements, Callable<?> work, LockClient... clients) throws Exception {
-        String source = """
-                import dev.holdfast.lock.*;
-                import java.util.*;
-                import static java.time.Duration.*;
-                public record Recipe(java.util.concurrent.Callable<?> work) {
-                    public static int retries;
-                    void retryLater() { retries++; }
-                    void report() {
-                        try { work.call(); } catch (Exception e) { throw new AssertionError(e); }
-                    }
-                    public void run(LockClient locks) throws Exception { %s }
-                }
-                """.formatted(statements);
-        try (URLClassLoader loader = compile("Recipe", source)) {
-            Class<?> type = loader.loadClass("Recipe");
-            Object recipe = type.getConstructor(Callable.class).newInstance(work);
-            for (LockClient client : clients) {
-                type.getMethod("run", LockClient.class).invoke(recipe, client);
-            }
-            return type.getField("retries").getInt(null);
-        }
-    }
-
-    private URLClassLoader compile(String name, String source) throws IOException {
-        Path file = Files.writeString(folder.resolve(name + ".java"), source);
-        int exit = ToolProvider.getSystemJavaCompiler()
-                .run(null, null, null, "-proc:none", "-cp", CLASS_PATH, "-d", folder.toString(), file.toString());
-        assertThat(exit).as("javac's exit code for%n%s", source).isZero();
-        return new URLClassLoader(new URL[] {folder.toUri().toURL()}, RecipesTest.class.getClassLoader());
     }
 }

@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Compiles the Java samples of all pages and of the {@link Javadoc} inside a {@link SampleApplication}. Samples that
  * open a client by URI also run, on the memory backend.
  *
- * <p>A sample is a list of statements. If it starts with a modifier, an annotation or a class, it is a list of members
+ * <p>A sample is a list of statements, which may throw no checked exception except {@link InterruptedException} and
+ * {@link java.sql.SQLException}. If it starts with a modifier, an annotation or a class, it is a list of members
  * of a test harness. Samples that start with a package declaration are skipped: the TCK's tests compare them with
  * their sources, or {@code FrameworksIT} runs them.
  */
@@ -140,6 +141,7 @@ class SamplesTest {
     @Test
     void detectsABrokenSample() {
         assertThat(compile("LockClient locks = LockProviders.open(42);")).contains("no suitable method");
+        assertThat(compile("try (AutoCloseable reset = () -> {}) {}")).contains("unreported exception");
     }
 
     /** Returns the compiler's errors and deprecation warnings, or an empty string. */
@@ -147,7 +149,8 @@ class SamplesTest {
         String source = "package sample;\n" + IMPORTS + "import dev.holdfast.examples.SampleApplication;\n"
                 + (MEMBERS.matcher(sample).find()
                         ? "abstract class MyHarness extends SampleApplication implements Harness {\n" + sample + "}\n"
-                        : "public class Sample extends SampleApplication {\npublic void run() throws Exception {\n"
+                        : "public class Sample extends SampleApplication {\n"
+                                + "public void run() throws InterruptedException, SQLException {\n"
                                 + sample + "}}\n");
         String name = MEMBERS.matcher(sample).find() ? "MyHarness" : "Sample";
         JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();

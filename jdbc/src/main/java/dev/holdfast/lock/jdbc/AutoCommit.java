@@ -19,11 +19,7 @@ final class AutoCommit {
 
     /** Borrows a connection for the work, and restores its mode afterwards. */
     static void run(DataSource source, Work work) throws SQLException {
-        // This proxy would return the connection of the caller's transaction, which a change of mode commits.
-        DataSource pool = source instanceof TransactionAwareDataSourceProxy proxy
-                ? Objects.requireNonNull(proxy.getTargetDataSource())
-                : source;
-        try (Connection connection = pool.getConnection()) {
+        try (Connection connection = borrow(source)) {
             boolean manual = !connection.getAutoCommit();
             if (manual) {
                 // This commits an open transaction. A rollback could undo the pool's setup, such as a search path.
@@ -37,6 +33,15 @@ final class AutoCommit {
                 }
             }
         }
+    }
+
+    /** Borrows a connection that is not part of the caller's transaction. */
+    static Connection borrow(DataSource source) throws SQLException {
+        // This proxy would return the connection of the caller's transaction, which a change of mode commits.
+        DataSource pool = source instanceof TransactionAwareDataSourceProxy proxy
+                ? Objects.requireNonNull(proxy.getTargetDataSource())
+                : source;
+        return pool.getConnection();
     }
 
     /** Repeats only a statement that the database has rolled back, and never one whose outcome is unknown. */

@@ -1,5 +1,7 @@
 package dev.holdfast.lock.jdbc;
 
+import static dev.holdfast.lock.jdbc.BorrowedTransaction.rollBack;
+
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LeaseState;
@@ -8,7 +10,6 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockTimeoutException;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.sql.Statement;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Set;
@@ -23,18 +24,9 @@ import org.springframework.dao.DataAccessException;
  *
  * <pre>{@code
  * try (Lease lease = locks.acquire(LockRequest.of("sku:42"));
- *         TransactionFence fence = TransactionFence.claim(locks, lease, dataSource, Duration.ofSeconds(10));
- *         Connection connection = dataSource.getConnection()) {
- *     boolean autoCommit = connection.getAutoCommit();
- *     connection.setAutoCommit(false);
- *     AutoCloseable reset = () -> {
- *         connection.rollback();      // undoes a sale that has failed
- *         connection.setAutoCommit(autoCommit);
- *     };
- *     try (reset) {
- *         sell(connection, 42);       // reads and writes on this connection
- *         fence.commit(connection);   // throws LeaseLostException if another holder has started
- *     }
+ *         TransactionFence fence = TransactionFence.claim(locks, lease, dataSource, Duration.ofSeconds(10))) {
+ *     // Rolls back and throws LeaseLostException if another holder has started.
+ *     fence.inTransaction(connection -> sell(connection, 42));
  * }
  * }</pre>
  *
@@ -52,7 +44,7 @@ import org.springframework.dao.DataAccessException;
  *       does not check reads from a replica.
  *   <li><b>Commit through the fence.</b> It does not cover other commits, auto-commit writes or other resources.
  *   <li><b>Return no connection to its pool with an open transaction.</b> Some pools, such as Tomcat JDBC, do not roll
- *       it back. {@link #claim} and {@link #close} then commit that transaction when they borrow the connection.
+ *       it back. The fence then commits that transaction unchecked when it borrows the connection.
  *   <li><b>On Galera, send the claims and fenced transactions of all instances to one node.</b> The fence's row lock
  *       exists only on its own node, so holders on different nodes can both commit. The same applies to any other
  *       database with several writable nodes.
@@ -81,6 +73,17 @@ public final class TransactionFence implements AutoCloseable {
     private boolean committed;
     private boolean rejected;
     private boolean closed;
+
+    /**
+     * The reads and writes of one transaction.
+     *
+     * @param <X> the checked exception that the work may throw
+     */
+    @FunctionalInterface
+    public interface Work<X extends Exception> {
+        /** Reads and writes on this connection, and neither commits nor closes it. */
+        void run(Connection connection) throws X;
+    }
 
     private TransactionFence(LockClient locks, Lease lease, @Nullable DataSource source) {
         if (lease.isShared() || lease.permit().isPresent()) {
@@ -158,8 +161,33 @@ public final class TransactionFence implements AutoCloseable {
     }
 
     /**
+     * Runs the work in a new transaction, and {@linkplain #commit commits} it through the fence. Each call borrows a
+     * connection from the data source of {@link #claim}, and returns it in its earlier auto-commit mode. The fence does
+     * not cover other connections, such as one that a {@code JdbcTemplate} borrows during the work.
+     *
+     * @throws X if the work fails; the transaction is rolled back after any exception or error
+     * @throws LeaseLostException if the lease is not held or another holder has claimed; the transaction is rolled back
+     * @throws IllegalStateException if the fence is closed, or has {@linkplain #claimInTransaction claimed inside a
+     *     transaction}
+     */
+    public <X extends Exception> void inTransaction(Work<X> work) throws X {
+        if (source == null) {
+            throw new IllegalStateException("Cannot begin a transaction under " + lease + ": its claim protects only"
+                    + " the transaction that was passed to claimInTransaction. Run the work on that connection");
+        }
+        try (BorrowedTransaction transaction = BorrowedTransaction.begin(source, lease)) {
+            work.run(transaction.connection());
+            commit(transaction.connection());
+        }
+    }
+
+    /**
      * {@linkplain #verify Verifies} the claim and commits the transaction. If a later transaction is rejected, its
      * exception has {@link LeaseLostException#isCommitted()} set.
+     *
+     * <p>Prefer {@link #inTransaction}. With this method, <b>you must roll back after any failure</b>, and then restore
+     * the auto-commit mode. Some pools, such as Tomcat JDBC, lend a returned connection as it is. Its next borrower,
+     * which is usually {@link #close}, would commit the failed work unchecked.
      *
      * @throws LeaseLostException if the lease is not held or another holder has claimed; the transaction is rolled back
      */
@@ -177,7 +205,8 @@ public final class TransactionFence implements AutoCloseable {
     /**
      * Makes other claims wait until the transaction ends, or else rolls it back and throws. Call this method once, as
      * the last step of a transaction that a framework commits. With JPA, flush first. Let the exception end that
-     * transaction, because the framework would otherwise commit any later write.
+     * transaction, because the framework would otherwise commit any later write. The framework must also roll back
+     * after any failure of the work, because a transaction that skips this method commits unchecked.
      *
      * <p>This method is unsafe in MariaDB's XA transactions, which drop shared locks when they prepare, and on TiDB, which
      * has no such locks.
@@ -214,23 +243,6 @@ public final class TransactionFence implements AutoCloseable {
                 failure.addSuppressed(next);
             }
             throw failure;
-        }
-    }
-
-    /**
-     * A JTA pool refuses the call, because only the transaction manager may end the transaction. The manager would
-     * commit the rejected writes if the application caught the exception, so a statement undoes them.
-     */
-    private static void rollBack(Connection transaction) throws SQLException {
-        try {
-            transaction.rollback();
-        } catch (SQLException refused) {
-            try (Statement statement = transaction.createStatement()) {
-                statement.execute("ROLLBACK");
-            } catch (SQLException next) {
-                refused.addSuppressed(next);
-                throw refused;
-            }
         }
     }
 

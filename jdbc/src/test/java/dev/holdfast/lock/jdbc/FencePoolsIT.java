@@ -15,10 +15,12 @@ import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.JdbcPool;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.SqlServers;
+import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,6 +32,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
+import org.springframework.util.ReflectionUtils;
 
 /** Tests the fence on each database and connection pool, with the least privileges that the manual lists. */
 @Tag("full")
@@ -89,10 +93,12 @@ class FencePoolsIT {
     abstract static class Contract {
         private final Node server;
         private final String url;
+        private final String administrator;
         private final JdbcTemplate admin;
 
         Contract(Node server, String urlFormat, String administrator, String createUser) {
             this.server = server;
+            this.administrator = administrator;
             url = urlFormat.replace("%s", LockOptions.show(server.published()));
             admin = new JdbcTemplate(new DriverManagerDataSource(url, administrator, PASSWORD));
             admin.execute(createUser);
@@ -119,7 +125,11 @@ class FencePoolsIT {
 
         private static void sell(Connection transaction, int id) throws SQLException {
             transaction.setAutoCommit(false);
-            try (Statement statement = transaction.createStatement()) {
+            insert(transaction, id);
+        }
+
+        private static void insert(Connection connection, int id) throws SQLException {
+            try (Statement statement = connection.createStatement()) {
                 statement.execute("INSERT INTO sales VALUES (" + id + ")");
             }
         }
@@ -159,6 +169,69 @@ class FencePoolsIT {
                 assertThat(pool.borrowed().getAsInt()).isZero();
                 pool.assertConnectionsWork();
             }
+        }
+
+        @ParameterizedTest
+        @EnumSource
+        void onlyVerifiedWorkIsCommitted(JdbcPool kind) throws Exception {
+            LockRequest lock = LockRequest.of("sku");
+            try (JdbcPool.Open pool = kind.open(url, "least", PASSWORD);
+                    LockClient a = client();
+                    LockClient b = client()) {
+                try (Lease lease = a.acquire(lock);
+                        TransactionFence fence = TransactionFence.claim(a, lease, pool.source(), WAIT)) {
+                    for (Throwable failure : List.of(new IOException("declined"), new StackOverflowError())) {
+                        assertThatThrownBy(() -> fence.inTransaction(connection -> {
+                                    insert(connection, 1);
+                                    ReflectionUtils.rethrowException(failure);
+                                }))
+                                .isSameAs(failure);
+                    }
+                    fence.inTransaction(connection -> insert(connection, 2));
+                    assertThatThrownBy(() -> fence.inTransaction(connection -> {
+                                insert(connection, 3);
+                                TransactionFence.claim(b, b.acquire(lock), pool.source(), WAIT)
+                                        .close();
+                            }))
+                            .isInstanceOf(LeaseLostException.class);
+                }
+                assertThat(pool.borrowed().getAsInt()).isZero();
+                try (Connection one = pool.source().getConnection();
+                        Connection other = pool.source().getConnection()) {
+                    insert(one, 4);
+                    insert(other, 5);
+                }
+                assertThat(admin.queryForList("SELECT id FROM sales", Integer.class))
+                        .containsExactlyInAnyOrder(2, 4, 5);
+            }
+        }
+
+        /** Without auto-commit, Tomcat JDBC keeps the snapshot of a borrower that has only read. */
+        @Test
+        void workSeesThePreviousHoldersCommit() throws Exception {
+            try (JdbcPool.Open open = JdbcPool.TOMCAT.open(url, administrator, PASSWORD);
+                    LockClient locks = client()) {
+                var pool = (org.apache.tomcat.jdbc.pool.DataSource) open.source();
+                pool.setDefaultAutoCommit(false);
+                pool.setDefaultTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
+                Connection reader = pool.getConnection();
+                assertThat(sales(reader)).isEmpty();
+                admin.update("INSERT INTO sales VALUES (1)");
+
+                try (TransactionFence fence =
+                        TransactionFence.claim(locks, locks.acquire(LockRequest.of("sku")), pool, WAIT)) {
+                    reader.close();
+                    for (int i = 0; i < pool.getSize(); i++) {
+                        fence.inTransaction(
+                                connection -> assertThat(sales(connection)).containsExactly(1));
+                    }
+                }
+            }
+        }
+
+        private static List<Integer> sales(Connection connection) {
+            return new JdbcTemplate(new SingleConnectionDataSource(connection, true))
+                    .queryForList("SELECT id FROM sales", Integer.class);
         }
 
         @ParameterizedTest

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.jdbc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
@@ -73,10 +74,14 @@ class TransactionFenceTest {
     }
 
     private void sell(TransactionFence fence) throws SQLException {
-        try (Statement statement = transaction.createStatement()) {
+        insert(transaction);
+        fence.commit(transaction);
+    }
+
+    private static void insert(Connection connection) throws SQLException {
+        try (Statement statement = connection.createStatement()) {
             statement.execute("INSERT INTO sale VALUES (1)");
         }
-        fence.commit(transaction);
     }
 
     private void claimOnAnotherServer(String namespace) throws InterruptedException {
@@ -211,6 +216,55 @@ class TransactionFenceTest {
             status.setRollbackOnly();
         });
         assertThat(rows("sale")).isZero();
+    }
+
+    @Test
+    void workCommitsWithoutTheCallersTransaction() {
+        new TransactionTemplate(new DataSourceTransactionManager(source)).executeWithoutResult(status -> {
+            jdbc.update("INSERT INTO sale VALUES (2)");
+            try (TransactionFence fence =
+                    TransactionFence.claim(locks, lease, new TransactionAwareDataSourceProxy(source), WAIT)) {
+                assertThatCode(() -> fence.inTransaction(TransactionFenceTest::insert))
+                        .doesNotThrowAnyException();
+            }
+            status.setRollbackOnly();
+        });
+        assertThat(jdbc.queryForList("SELECT id FROM sale", Integer.class)).containsExactly(1);
+    }
+
+    @Test
+    void connectionThatBreaksAfterTheCommitFailsNoWork() throws Exception {
+        DataSource breaking = new DelegatingDataSource(source) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                return closingAfterCommit(super.getConnection());
+            }
+        };
+        try (LoggedWarnings warnings = new LoggedWarnings(TransactionFence.class);
+                TransactionFence fence = TransactionFence.claim(locks, lease, breaking, WAIT)) {
+            fence.inTransaction(TransactionFenceTest::insert);
+            assertThat(warnings.messages()).singleElement().asString().contains("Could not reset the connection");
+        }
+        assertThat(rows("sale")).isOne();
+    }
+
+    private static Connection closingAfterCommit(Connection connection) {
+        return (Connection) Proxy.newProxyInstance(
+                Connection.class.getClassLoader(), new Class<?>[] {Connection.class}, (proxy, method, arguments) -> {
+                    Object result = method.invoke(connection, arguments);
+                    if (method.getName().equals("commit")) {
+                        connection.close();
+                    }
+                    return result;
+                });
+    }
+
+    @Test
+    void claimInsideATransactionBeginsNoOther() {
+        TransactionFence fence = TransactionFence.claimInTransaction(locks, lease, transaction, WAIT);
+        assertThatThrownBy(() -> fence.inTransaction(TransactionFenceTest::insert))
+                .isInstanceOf(IllegalStateException.class)
+                .hasMessageContaining("claimInTransaction");
     }
 
     @Test
