@@ -72,7 +72,7 @@ public abstract class SampleApplication {
         throw new UnsupportedOperationException();
     }
 
-    protected void retryLater() {
+    protected void retryLater(Exception cause) {
         throw new UnsupportedOperationException();
     }
 

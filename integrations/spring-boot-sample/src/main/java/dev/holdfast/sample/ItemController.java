@@ -1,6 +1,7 @@
 package dev.holdfast.sample;
 
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.LockUnavailableException;
 import org.springframework.http.HttpStatus;
@@ -30,7 +31,7 @@ class ItemController {
         return inventory.sell(id);
     }
 
-    @ExceptionHandler({LockTimeoutException.class, LockUnavailableException.class})
+    @ExceptionHandler({LockTimeoutException.class, LockUnavailableException.class, LockRefusedException.class})
     ResponseEntity<Void> notLocked() {
         return ResponseEntity.status(HttpStatus.SERVICE_UNAVAILABLE).build();
     }
