@@ -164,7 +164,6 @@ class AnnotationAttributesTest {
         return Stream.of(
                 Arguments.of("'u:' + #id", "java.lang.Object@1f", "u:java.lang.Object@1f"),
                 Arguments.of("#id", new Key("Jo.Doe@cafe.example"), "Key[part=Jo.Doe@cafe.example]"),
-                Arguments.of("'u:' + #id", List.of(1, 2), "u:1,2"),
                 Arguments.of("#id.class.simpleName + '@1f'", new Product(), "Product@1f"),
                 Arguments.of("tenant + ':' + #id", 7, "acme:7"),
                 Arguments.of("'{orders}:' + #id", 7, "{orders}:7"),

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.locks.Lock;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.boot.Banner;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -37,9 +39,12 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -208,7 +213,7 @@ class EarlyReleaseTest {
         assertThat(warnings.messages())
                 .singleElement()
                 .asString()
-                .contains("[item]", "Service.write ", "@DistributedLock on that method");
+                .contains("[item]", "Service.write ", "Move the lock call outside the transaction");
     }
 
     static Stream<Named<ThrowingConsumer<EarlyReleaseTest>>> correctForms() {
@@ -305,6 +310,23 @@ class EarlyReleaseTest {
         template.setName(method);
         template.executeWithoutResult(status -> perform(this::lockBriefly));
         assertThat(warnings.messages()).singleElement().asString().contains("of " + method + " ");
+    }
+
+    /** A Spring Integration poller advises a lambda in this way. */
+    @Test
+    void namesALambdaWithoutItsAddress() throws Exception {
+        Callable<Lease> poll = () -> {
+            lockBriefly();
+            return null;
+        };
+        ProxyFactory advised = new ProxyFactory(poll);
+        advised.addAdvice(new TransactionInterceptor(
+                context.getBean(TransactionManager.class), new MatchAlwaysTransactionAttributeSource()));
+        ((Callable<?>) advised.getProxy()).call();
+        assertThat(warnings.messages())
+                .singleElement()
+                .asString()
+                .contains("early-release.dev.holdfast.spring.EarlyReleaseTest.call=error");
     }
 
     @Test

@@ -112,7 +112,7 @@ final class AnnotationParser {
                         durationsByName.computeIfAbsent(name, key -> durations).equals(durations),
                         "its annotations give the name \"" + name + "\" different durations; remove one of them");
                 NameParser parser = new NameParser(name, method, targetClass, beans);
-                locks.add(new NamedLock(parser.parse(log::warn), annotation.shared(), lease, minimum, maximum));
+                locks.add(new NamedLock(parser.parse(log::warnOfName), annotation.shared(), lease, minimum, maximum));
             }
         }
         return locks;

@@ -39,8 +39,8 @@ public final class LockedMethod {
                 : beans.getBean(settings.client(), LockClient.class))::obtain;
         if (skipIfBusy() && hasHoldAtLeast() && (isRetryable(method) || isRetryable(targetClass))) {
             log.warn("@Retryable runs outside the lock, so a retry within holdAtLeast finds the lock busy. skipIfBusy"
-                    + " then skips the retry, and the method's exception is lost. Move @Retryable to another bean that"
-                    + " this method calls");
+                    + " then skips the retry, and the method's exception is lost. Move @Retryable and any @Transactional"
+                    + " to another bean that this method calls");
         }
     }
 
@@ -57,7 +57,7 @@ public final class LockedMethod {
     public List<LockRequest> requests(Object target, @Nullable Object[] arguments) {
         Map<String, NamedLock> byName = new TreeMap<>();
         for (NamedLock lock : settings.locks()) {
-            for (String name : lock.name().evaluate(target, arguments)) {
+            for (String name : lock.name().evaluate(target, arguments, log::warnOfJoinedName)) {
                 byName.merge(name, lock, (first, second) -> {
                     if (!first.durations().equals(second.durations())) {
                         throw new IllegalArgumentException(

@@ -11,6 +11,9 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Logs the messages about one annotated method, and limits how often each one appears. */
 public final class MethodLog {
+    private static final String RENAMING =
+            ". Another name is another lock, so stop the old instances before you deploy that change";
+
     private final String method;
     private final Set<String> warned = ConcurrentHashMap.newKeySet();
     private final SkippedCalls skipped = new SkippedCalls();
@@ -36,14 +39,29 @@ public final class MethodLog {
         }
     }
 
-    /** Logs a constant text once, on a logger that the application can silence for this method alone. */
+    /** Logs a problem whose remedy changes the lock's name. */
+    void warnOfName(String problem) {
+        warn(problem + RENAMING);
+    }
+
+    void warnOfJoinedName(String expression) {
+        warnOfTopic(
+                "joined-name",
+                "the name \"" + expression + "\" joins the elements of a collection or an array into one lock, so"
+                        + " calls that share only some elements run together. To lock each element, write a projection"
+                        + " such as \"#ids.!['product:' + #this]\"" + RENAMING,
+                "If the elements are meant as one name");
+    }
+
     public void warnOfStaleReads(String problem) {
+        warnOfTopic("stale-reads", problem, "If the method is safe, as with one atomic UPDATE");
+    }
+
+    /** Logs a constant text once, on a logger that the application can silence for this method alone. */
+    private void warnOfTopic(String topic, String problem, String ifHarmless) {
         if (warned.add(problem)) {
             StarterLog.warnOfMethod(
-                    "stale-reads",
-                    method,
-                    "@DistributedLock on " + method + ": " + problem
-                            + ". If the method is safe, as with one atomic UPDATE");
+                    topic, method, "@DistributedLock on " + method + ": " + problem + ". " + ifHarmless);
         }
     }
 

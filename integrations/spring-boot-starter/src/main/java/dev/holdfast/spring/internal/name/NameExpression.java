@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
@@ -17,6 +18,7 @@ import org.springframework.core.ParameterNameDiscoverer;
 import org.springframework.core.convert.TypeDescriptor;
 import org.springframework.expression.EvaluationContext;
 import org.springframework.expression.EvaluationException;
+import org.springframework.expression.TypeConverter;
 import org.springframework.expression.spel.ExpressionState;
 import org.springframework.expression.spel.SpelNode;
 import org.springframework.expression.spel.ast.OpPlus;
@@ -42,12 +44,17 @@ public final class NameExpression {
         this.beans = beans;
     }
 
-    /** Returns the lock names for one call. */
-    public List<String> evaluate(Object target, @Nullable Object[] arguments) {
+    /**
+     * Returns the lock names for one call.
+     *
+     * @param onJoined receives the expression if it has joined the elements of a collection or an array into one name
+     */
+    public List<String> evaluate(Object target, @Nullable Object[] arguments, Consumer<String> onJoined) {
         if (expression == null) {
             return List.of(text);
         }
-        EvaluationContext context = context(target, arguments);
+        StandardEvaluationContext context = context(target, arguments);
+        context.setTypeConverter(reportingJoins(onJoined));
         Object value = expression.getValue(context);
         Collection<?> values = value instanceof Collection<?> collection
                 ? collection
@@ -83,6 +90,20 @@ public final class NameExpression {
         StandardEvaluationContext context = new MethodBasedEvaluationContext(target, method, arguments, PARAMETERS);
         context.setBeanResolver(new BeanFactoryResolver(beans));
         return context;
+    }
+
+    /** SpEL converts an operand of + to text, and so turns 'product:' + #ids into the single name product:1,2. */
+    private TypeConverter reportingJoins(Consumer<String> onJoined) {
+        return new StandardTypeConverter() {
+            @Override
+            public @Nullable Object convertValue(
+                    @Nullable Object value, @Nullable TypeDescriptor from, TypeDescriptor to) {
+                if (to.getType() == String.class && (value instanceof Collection<?> || ObjectUtils.isArray(value))) {
+                    onJoined.accept(text);
+                }
+                return super.convertValue(value, from, to);
+            }
+        };
     }
 
     private IllegalArgumentException nullPart() {

@@ -87,7 +87,8 @@ public final class EarlyReleases implements GrantObserver {
         public void afterCompletion(int status) {
             watches.remove(transaction);
             if (releasedEarly != null && status == STATUS_COMMITTED) {
-                warnOnce(method(), releasedEarly);
+                // A lambda's class name, as in a poller's transaction, ends with an address that changes at each start.
+                warnOnce(method().replaceFirst("\\$\\$Lambda[^.]*", ""), releasedEarly);
             }
         }
 
@@ -116,9 +117,10 @@ public final class EarlyReleases implements GrantObserver {
                     method,
                     "The transaction of " + method + " committed after " + LockRequest.of(lock) + ", which was acquired"
                             + " inside it, had been released. The next holder does not see the uncommitted writes, and"
-                            + " can repeat or overwrite them. Remove the inner lock call, and instead put"
-                            + " @DistributedLock on that method, or call the method inside LockClient.run. If the lock"
-                            + " protects no write of this transaction");
+                            + " can repeat or overwrite them. Move the lock call outside the transaction; for"
+                            + " @SchedulerLock, @EnableSchedulerLock(order = 0) does that. If a framework such as Spring"
+                            + " Batch begins the transaction, replace the call by @DistributedLock on a method of your"
+                            + " own bean. If the lock protects no write of this transaction");
         }
     }
 }
