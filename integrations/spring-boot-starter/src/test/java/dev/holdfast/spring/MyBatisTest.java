@@ -68,7 +68,7 @@ class MyBatisTest {
             assertThat(stocks.read()).isEqualTo(expectedStock);
             assertThat(warnings.messages())
                     .hasSize(expectedWarnings)
-                    .allSatisfy(message -> assertThat(message).contains("Calls.fenced", "local-cache-scope=statement"));
+                    .allSatisfy(message -> assertThat(message).contains("Calls.fenced", "MyBatis", "outermost"));
         }
     }
 

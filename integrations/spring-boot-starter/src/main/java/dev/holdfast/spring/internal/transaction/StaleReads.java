@@ -18,14 +18,13 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Warns if the database or a framework on the current thread would answer reads under a lock with data from before that
- * lock. The first remedy of each warning works at every isolation level.
+ * lock. Each remedy works at every isolation level.
  */
 public final class StaleReads {
     private static final String LOCK_OUTERMOST = "Name this lock on the outermost transactional method";
     private static final String SNAPSHOT =
             "the call joins a transaction at REPEATABLE READ. If that transaction has read anything, the method sees"
-                    + " the data from before the lock, and can lose updates, even with a fence. " + LOCK_OUTERMOST
-                    + ", or run the outermost method at READ COMMITTED";
+                    + " the data from before the lock, and can lose updates, even with a fence. " + LOCK_OUTERMOST;
     private static final String SESSION_SNAPSHOT =
             "an open JPA session has kept a connection at REPEATABLE READ without auto-commit. If it has made a query outside"
                     + " a transaction, the method sees the data from before the lock, and can lose updates. Set"
@@ -33,12 +32,10 @@ public final class StaleReads {
     private static final String LOADED_ENTITIES =
             "the persistence context has entities that were loaded before the lock was acquired. JPA does not"
                     + " reload them, so changing one can overwrite the previous holder's update. " + LOCK_OUTERMOST
-                    + ", pass it IDs instead of entities, and set spring.jpa.open-in-view=false. At READ COMMITTED,"
-                    + " you can call EntityManager.refresh under the lock instead";
+                    + ", pass it IDs instead of entities, and set spring.jpa.open-in-view=false";
     private static final String OPEN_MYBATIS_SESSION =
             "the caller's transaction has used MyBatis before the lock was acquired. MyBatis answers a repeated query from"
-                    + " its session cache, so the method can overwrite the previous holder's update. " + LOCK_OUTERMOST
-                    + ". At READ COMMITTED, you can set mybatis.configuration.local-cache-scope=statement instead";
+                    + " its session cache, so the method can overwrite the previous holder's update. " + LOCK_OUTERMOST;
 
     /** The manager is null for a session without a transaction. */
     private record DefaultLevel(MethodLog method, @Nullable TransactionManager manager) {}
