@@ -233,6 +233,29 @@ class FrameworksIT {
         }
     }
 
+    /** Closing the client fails that order's call. The running job keeps the process alive afterwards. */
+    @Test
+    void quarkusLeavesAnOrderThatWaitsForItsLockToTheNextConsumer() throws Exception {
+        // The consumer waits this long for the order, whose own wait of 10 s must not end first.
+        String commitInterval = "-Dmp.messaging.incoming.orders.auto.commit.interval.ms=1000";
+        try (LockClient rival = LockProviders.open("postgresql://" + lockServer);
+                Lease busy = rival.acquire(LockRequest.of("sku:" + (FIRST_ORDER + 1)));
+                Consumer.Run shop = start("quarkus", commitInterval)) {
+            shop.awaitLog("report started");
+            assertThat(kafka("fill", topic, FIRST_ORDER + " 3")).isEqualTo(3);
+            Wait.until(
+                    "the second order waits",
+                    () -> !jdbc.queryForList("SELECT 1 FROM holdfast_locks WHERE cardinality(waiters) > 0")
+                            .isEmpty());
+            shop.process().toHandle().destroy();
+            assertThat(shop.process().onExit()).succeedsWithin(Duration.ofMinutes(1));
+
+            assertThat(busy.isHeld()).isTrue();
+            assertThat(kafka("size", topic + "-dead", "")).as("dead letters").isZero();
+            assertThat(kafka("committed", topic, "")).as("committed orders").isEqualTo(1);
+        }
+    }
+
     /** A sequence counts the attempts, because a rollback does not reset it. */
     @Test
     void micronautRetriesAFailedOrderAndSkipsNoOther() throws Exception {
