@@ -257,7 +257,8 @@ final class RedisGuarantees {
         if (settings.layout() == RedisLayout.REDISSON) {
             claims.fencing(Fencing.ORDERED);
             reasons.add("layout is redisson: holders that use Redisson have no token;"
-                    + " remove the layout option when no service uses Redisson's locks any more");
+                    + " when no service uses Redisson's locks any more, stop all clients, and then start them without"
+                    + " the layout option");
         }
         if (settings.tokens() == RedisSettings.Tokens.CLOCK && probe.clock().isEmpty()) {
             reasons.add("scripts cannot read the server's clock: tokens restart lower after data loss; allow TIME");
@@ -267,7 +268,10 @@ final class RedisGuarantees {
     /** A writer holds back new readers only while the lock's server sees its subscription. */
     private void evaluateSharedLocks(RedisTopology topology) {
         if (settings.layout() == RedisLayout.REDISSON) {
-            noSharedLocks("layout is redisson", "an RLock has no readers; remove the layout option");
+            noSharedLocks(
+                    "layout is redisson",
+                    "an RLock has no readers; keep the option on this client, and open a second client without it, only"
+                            + " for the readers and writers of read-write locks");
         } else if (settings.fair()) {
             noSharedLocks(
                     "fair is true",
@@ -275,8 +279,8 @@ final class RedisGuarantees {
         } else if (settings.hashTags() && topology != RedisTopology.CLUSTER) {
             noSharedLocks(
                     "hash-tags is true",
-                    "a proxy can hide a waiting writer's subscription, so readers could starve it; connect without the"
-                            + " proxy");
+                    "a proxy can hide a waiting writer's subscription, so readers could starve it; use a semaphore"
+                            + " instead");
         } else if (probe.subscribeDenied()) {
             noSharedLocks(
                     "SUBSCRIBE is denied",

@@ -134,7 +134,8 @@ record RedisSettings(
                         : OptionalInt.empty());
         in.require(
                 !settings.fair() || settings.layout() == RedisLayout.HOLDFAST,
-                "fair=true cannot be combined with layout=redisson, because an RLock ignores the queue; remove one");
+                "fair=true cannot be combined with layout=redisson, because an RLock ignores the queue; remove"
+                        + " fair=true here, and open a second client without the layout option, only for the fair locks");
         in.finish();
         return settings;
     }

@@ -160,7 +160,7 @@ class RedisBackendIT extends BackendFixture {
             BackendException e = catchThrowableOfType(
                     BackendException.class, () -> backend.acquire(TestAttempt.of("x"), deadline()));
             assertThat(e.kind()).isEqualTo(BackendException.Kind.REFUSED);
-            assertThat(e).hasMessageContaining("WRONGTYPE").hasMessageContaining("another namespace");
+            assertThat(e).hasMessageContaining("WRONGTYPE").hasMessageContaining("another application uses the key");
             assertThat(admin.llen("holdfast:lock:x")).isEqualTo(1);
             admin.set("holdfast:lock:y", "theirs");
             assertThat(busy(backend, TestAttempt.of("y"))).isPositive();

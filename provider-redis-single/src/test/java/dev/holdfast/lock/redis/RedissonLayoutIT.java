@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Fencing;
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseGroup;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
@@ -259,6 +260,57 @@ class RedissonLayoutIT {
                             new RedisLockProvider(), durable.options("?layout=redisson"), Require.correctness()))
                     .isInstanceOf(LockConfigurationException.class)
                     .hasMessageContaining("layout is redisson");
+        }
+    }
+
+    @Test
+    void aSecondClientTakesTheSharedLocksWhileTheFirstStillRespectsAnRLock() throws Exception {
+        LockRequest catalog = LockRequest.of("catalog");
+        LockRequest order = LockRequest.of("order");
+        assertThatThrownBy(() -> onJedis.acquire(catalog.shared()))
+                .isInstanceOf(UnsupportedOperationException.class)
+                .hasMessageContaining("keep the option")
+                .hasMessageContaining("a second client without it");
+
+        RLock rlock = redisson.getLock("order");
+        rlock.lock();
+        try (LockClient readWrite = LockClient.open(new RedisLockProvider(), server.options());
+                LockClient otherInstance = LockClient.open(new RedisLockProvider(), server.options());
+                Lease reader = readWrite.acquire(catalog.shared());
+                Lease otherReader = otherInstance.acquire(catalog.shared())) {
+            assertThat(otherInstance.tryAcquire(catalog)).isEmpty();
+            assertThat(onJedis.tryAcquire(order)).isEmpty();
+
+            // The two layouts do not exclude each other, so each name must stay on one client.
+            assertThat(readWrite.tryRun(order, lease -> {})).isTrue();
+            assertThat(onJedis.tryRun(catalog, lease -> {})).isTrue();
+            assertThat(List.of(reader, otherReader)).allMatch(Lease::isHeld);
+        } finally {
+            rlock.unlock();
+        }
+    }
+
+    @Test
+    void fairLocksAreRefusedWithTheSameRemedy() {
+        assertThatThrownBy(() -> LockClient.open(new RedisLockProvider(), server.options("?layout=redisson&fair=true")))
+                .isInstanceOf(LockConfigurationException.class)
+                .hasMessageContaining("remove fair=true")
+                .hasMessageContaining("a second client");
+    }
+
+    @Test
+    void aMultiLockOfPlainLocksAndAcquireAllExcludeEachOther() throws Exception {
+        RLock multi = redisson.getMultiLock(redisson.getLock("a"), redisson.getLock("b"));
+        List<LockRequest> overlapping = List.of(LockRequest.of("b"), LockRequest.of("c"));
+        for (LockClient locks : ours()) {
+            multi.lock();
+            assertThat(locks.tryAcquireAll(overlapping)).isEmpty();
+            multi.unlock();
+
+            try (LeaseGroup held = locks.acquireAll(overlapping)) {
+                assertThat(multi.tryLock()).isFalse();
+                held.ensureHeld();
+            }
         }
     }
 
