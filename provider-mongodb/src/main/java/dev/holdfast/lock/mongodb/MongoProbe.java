@@ -97,7 +97,8 @@ record MongoProbe(
         for (String option : List.of("capped", "collation", "expireAfterSeconds", "timeseries", "viewOn")) {
             if (!options.getOrDefault(option, false).equals(false)) {
                 return "the collection " + collection + " has the option " + option
-                        + ", which can lose or confuse locks; recreate it without options";
+                        + ", which can lose or confuse locks; stop all clients, drop the collection, and raise the"
+                        + " tokens";
             }
         }
         for (Document index :
