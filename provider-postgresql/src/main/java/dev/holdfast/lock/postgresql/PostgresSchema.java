@@ -132,7 +132,8 @@ final class PostgresSchema {
         }
         if (schemas.size() > 1) {
             throw PostgresErrors.unsuitable("the search path leads to several lock tables, in the schemas " + schemas
-                    + ", whose clients do not exclude each other; drop all but one, or set the option schema");
+                    + ", whose clients do not exclude each other; set the option schema to the one that the other"
+                    + " clients use");
         }
         if (schemas.isEmpty() && path.first().isEmpty()) {
             throw noSchema("the search path's schema");
@@ -146,21 +147,24 @@ final class PostgresSchema {
 
     private static SQLException noSchema(String which) {
         return PostgresErrors.unsuitable(
-                which + " does not exist, or this role lacks USAGE on it; set the option schema to a usable one");
+                which + " does not exist, or this role lacks USAGE on it; create the schema if it is missing, and"
+                        + " grant USAGE");
     }
 
     private static void requireColumns(String schema, Description found) throws SQLException {
         if (found.hasTable() && !(COLUMNS.equals(found.columns()) && found.plainTable())) {
             throw PostgresErrors.unsuitable(schema + ".holdfast_locks has the wrong shape. It must be a logged"
                     + " table without row security, with the primary key (namespace, name) and the columns (" + COLUMNS
-                    + "); its columns are (" + found.columns() + "). Correct it, or set the option schema");
+                    + "); its columns are (" + found.columns() + "). Correct the table");
         }
     }
 
     private static void create(PostgresSession session, String schema, boolean allowed, boolean mustBeFirst)
             throws SQLException {
         String missing = "schema " + schema + " lacks holdfast_locks, holdfast_tokens or holdfast_apply_v1";
-        String remedy = "; run dev/holdfast/lock/postgresql/schema.sql from the provider's jar";
+        String remedy =
+                "; run dev/holdfast/lock/postgresql/schema.sql from the provider's jar, with search_path set to "
+                        + schema;
         if (!allowed) {
             throw PostgresErrors.unsuitable(missing + ", and create-table is false" + remedy);
         }
@@ -176,11 +180,7 @@ final class PostgresSchema {
             }
             // Another role may have created the objects in the meantime.
             if (!describe(session, schema).complete()) {
-                throw new SQLException(
-                        missing + ", and this role may not create them" + remedy
-                                + ", or set the option schema on all clients to a writable schema",
-                        e.getSQLState(),
-                        e);
+                throw new SQLException(missing + ", and this role may not create them" + remedy, e.getSQLState(), e);
             }
         }
     }

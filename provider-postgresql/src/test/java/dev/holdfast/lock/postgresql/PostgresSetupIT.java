@@ -50,7 +50,7 @@ class PostgresSetupIT extends SchemaPerTest {
         assertThatThrownBy(() -> client(role))
                 .isInstanceOf(LockRefusedException.class)
                 .hasMessageContainingAll(
-                        "may not create them; run dev/holdfast/lock/postgresql/schema.sql", "option schema");
+                        "may not create them; run dev/holdfast/lock/postgresql/schema.sql", "with search_path set to");
         server.run(PostgresSchema.script(), "GRANT SELECT, INSERT ON holdfast_locks TO " + schema);
         assertThatThrownBy(() -> client(role))
                 .isInstanceOf(LockRefusedException.class)

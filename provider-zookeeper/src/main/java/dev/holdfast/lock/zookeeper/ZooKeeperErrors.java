@@ -28,11 +28,10 @@ final class ZooKeeperErrors {
 
     private static String remedy(Code code) {
         return switch (code) {
-            case NOAUTH ->
-                "; the znodes belong to another user. Put that user and password in the URI, or use another namespace";
+            case NOAUTH -> "; the znodes belong to another user. Put that user and password in the URI";
             case AUTHFAILED -> "; check the user and password";
             case INVALIDACL -> "; creator-only ACLs require a user that the servers accept";
-            case NOCHILDRENFOREPHEMERALS -> "; the parent znode is ephemeral. Use another namespace";
+            case NOCHILDRENFOREPHEMERALS -> "; the parent znode is ephemeral. Stop the program that has created it";
             case NONODE -> "; if the connection string has a chroot path, that znode must exist";
             case NOTREADONLY -> "; the server is read-only until it rejoins a quorum";
             case QUOTAEXCEEDED -> "; the quota of the parent znode is exhausted";
@@ -68,8 +67,8 @@ final class ZooKeeperErrors {
                 "The session with " + servers + " holds or waits for too many locks: their paths would exceed "
                         + PathBudget.limit(juteMaxBuffer)
                         + " bytes. A session that outgrows jute.maxbuffer (assumed " + juteMaxBuffer
-                        + ") stops the servers when it ends. Use fewer locks, shorter names or several sessions, or raise"
-                        + " jute.maxbuffer on every server and set the option jute-maxbuffer to match",
+                        + ", from the option jute-maxbuffer) stops the servers when it ends."
+                        + " Spread the locks over several clients",
                 null);
     }
 

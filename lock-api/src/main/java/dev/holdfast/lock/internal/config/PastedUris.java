@@ -75,7 +75,7 @@ final class PastedUris {
         if (Spelling.lowerCase(query).contains(";namespace=")) {
             problems.add(
                     "namespace follows a semicolon, where earlier releases ignore it and so take other locks; remove"
-                            + " the option, or write &namespace= on all clients at once");
+                            + " the option");
         }
         List<String> pairs = new ArrayList<>();
         for (String pair : MONGO_SEPARATOR.split(query, -1)) {

@@ -43,7 +43,7 @@ public final class RedisErrors {
             "NOPERM", "; the backend's page in docs/backends lists the required permissions",
             "READONLY",
                     "; the server is a replica: use the primary's address, or redis-sentinel:// if Sentinels manage it",
-            "WRONGTYPE", "; another application uses the key",
+            "WRONGTYPE", "; another application uses the key: move that application's data to another key",
             "MISCONF", "; the server cannot write to its disk",
             "OOM", "; the server has reached its maxmemory",
             "MOVED", CLUSTER,

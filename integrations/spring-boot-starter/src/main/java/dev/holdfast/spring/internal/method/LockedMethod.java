@@ -118,7 +118,7 @@ public final class LockedMethod {
                     method,
                     "shared = true needs shared locks, which " + open + " does not offer"
                             + (reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")")
-                            + "; remove shared, or use a backend that docs/shared-locks.md lists");
+                            + "; see docs/shared-locks.md");
         }
     }
 

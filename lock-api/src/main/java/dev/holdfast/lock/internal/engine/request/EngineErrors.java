@@ -139,8 +139,7 @@ public final class EngineErrors {
                         .filter(observation -> observation.contains("shared locks"))
                         .map(observation -> " (" + observation + ")")
                         .collect(Collectors.joining())
-                + ". Use a backend that does (Redis, ZooKeeper, etcd or PostgreSQL), or let each reader take one of"
-                + " permits(n) and a writer all of them; see docs/shared-locks.md");
+                + "; see docs/shared-locks.md");
     }
 
     public static IllegalStateException clientClosed(EngineConfig config) {

@@ -216,7 +216,8 @@ final class LeaseTable {
         if (e.getErrorCode() == NO_SUCH_TABLE) {
             // An empty table would grant the locks that are still held.
             return new SQLException(
-                    e.getMessage() + "; restore the table, or open a new client, which creates it",
+                    e.getMessage()
+                            + "; wait until all leases have ended, and then open a new client, which creates the table",
                     e.getSQLState(),
                     NO_SUCH_TABLE);
         }

@@ -147,7 +147,7 @@ public final class MySqlGuarantees {
             problems.add(
                     settings.usesLeaseTable()
                             ? "there is no schema for the lease table; select one in the data source"
-                            : "there is no schema for the token counter; select one in the data source, or set fencing=none");
+                            : "there is no schema for the token counter; select one in the data source");
         }
         return problems;
     }

@@ -223,8 +223,7 @@ public record MySqlSettings(
                         + " mysql://user:password@host/schema?lease-table=true");
         in.require(
                 in.get(LEASE_TABLE) || !in.get(FENCING) || !options.path().isEmpty(),
-                "the schema for the token counter is missing; add one, as in mysql://user:password@host/schema, or"
-                        + " set fencing=none");
+                "the schema for the token counter is missing; add one, as in mysql://user:password@host/schema");
         // NUL terminates a string in the MySQL protocol, so the rest would be read as another field.
         in.require(
                 options.path().indexOf('\0') < 0 && options.user().orElse("").indexOf('\0') < 0,
@@ -293,14 +292,17 @@ public record MySqlSettings(
             LockOptions options, LockOptions.Reader in, Option<Integer> connections) {
         if (!in.get(LEASE_TABLE)) {
             for (String name : List.of(POLL_INTERVAL.name(), connections.name())) {
-                in.require(options.option(name).isEmpty(), "option " + name + " needs lease-table=true");
+                in.require(
+                        options.option(name).isEmpty(),
+                        "option " + name + " applies only to the lease table; remove it, unless the other"
+                                + " clients have lease-table=true");
             }
             return Optional.empty();
         }
         in.require(in.get(FENCING), "the lease table always has tokens; remove fencing=none");
         in.require(
                 !in.get(ASSUME).contains(Assumption.LOSSLESS_FAILOVER),
-                "the lease table claims nothing through a failover; remove assume=lossless-failover, or use named locks");
+                "the lease table claims nothing through a failover; remove assume=lossless-failover");
         return Optional.of(new LeaseSettings(
                 in.get(LockOptions.NAMESPACE),
                 in.get(LockOptions.OPERATION_TIMEOUT).toNanos(),

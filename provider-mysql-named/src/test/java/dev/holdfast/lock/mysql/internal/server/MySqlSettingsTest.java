@@ -87,8 +87,8 @@ class MySqlSettingsTest {
 
     @ParameterizedTest
     @CsvSource({
-        "db/app?poll-interval=1s, poll-interval needs lease-table=true",
-        "db/app?connections=8, connections needs lease-table=true",
+        "db/app?poll-interval=1s, poll-interval applies only to the lease table",
+        "db/app?connections=8, connections applies only to the lease table",
         "db/app?lease-table=true&fencing=none, remove fencing=none",
         "db/app?lease-table=true&assume=lossless-failover, remove assume=lossless-failover",
         "db?lease-table=true, the schema for the lease table is missing",
