@@ -70,6 +70,7 @@ public final class TransactionFence implements AutoCloseable {
     /** Null if the claim is part of the holder's transaction. */
     private final @Nullable DataSource source;
 
+    private boolean working;
     private boolean committed;
     private boolean rejected;
     private boolean closed;
@@ -167,17 +168,25 @@ public final class TransactionFence implements AutoCloseable {
      *
      * @throws X if the work fails; the transaction is rolled back after any exception or error
      * @throws LeaseLostException if the lease is not held or another holder has claimed; the transaction is rolled back
-     * @throws IllegalStateException if the fence is closed, or has {@linkplain #claimInTransaction claimed inside a
-     *     transaction}
+     * @throws IllegalStateException if this call is nested in another, or the fence is closed or has {@linkplain
+     *     #claimInTransaction claimed inside a transaction}
      */
     public <X extends Exception> void inTransaction(Work<X> work) throws X {
         if (source == null) {
             throw new IllegalStateException("Cannot begin a transaction under " + lease + ": its claim protects only"
                     + " the transaction that was passed to claimInTransaction. Run the work on that connection");
         }
+        if (working) {
+            // The inner transaction would wait forever for a row that the outer one has locked.
+            throw new IllegalStateException("Cannot begin a transaction under " + lease + " inside another call of"
+                    + " inTransaction. Pass the connection to the nested code");
+        }
+        working = true;
         try (BorrowedTransaction transaction = BorrowedTransaction.begin(source, lease)) {
             work.run(transaction.connection());
             commit(transaction.connection());
+        } finally {
+            working = false;
         }
     }
 

@@ -260,6 +260,17 @@ class TransactionFenceTest {
     }
 
     @Test
+    void nestedTransactionIsRefused() throws Exception {
+        try (TransactionFence fence = claim()) {
+            assertThatThrownBy(() -> fence.inTransaction(outer -> fence.inTransaction(TransactionFenceTest::insert)))
+                    .isInstanceOf(IllegalStateException.class)
+                    .hasMessageContaining("Pass the connection");
+            fence.inTransaction(TransactionFenceTest::insert);
+        }
+        assertThat(rows("sale")).isOne();
+    }
+
+    @Test
     void claimInsideATransactionBeginsNoOther() {
         TransactionFence fence = TransactionFence.claimInTransaction(locks, lease, transaction, WAIT);
         assertThatThrownBy(() -> fence.inTransaction(TransactionFenceTest::insert))

@@ -279,8 +279,7 @@ final class RedisGuarantees {
         } else if (settings.hashTags() && topology != RedisTopology.CLUSTER) {
             noSharedLocks(
                     "hash-tags is true",
-                    "a proxy can hide a waiting writer's subscription, so readers could starve it; use a semaphore"
-                            + " instead");
+                    "a proxy can hide a waiting writer's subscription, so readers could starve it");
         } else if (probe.subscribeDenied()) {
             noSharedLocks(
                     "SUBSCRIBE is denied",

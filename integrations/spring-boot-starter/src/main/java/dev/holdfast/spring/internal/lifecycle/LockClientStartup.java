@@ -63,8 +63,7 @@ public final class LockClientStartup implements InstantiationAwareBeanPostProces
             LOG.log(
                     System.Logger.Level.WARNING,
                     "Opening the bean " + client + " before database initialization, which depends on it. Flyway does"
-                            + " not treat a schema with lock tables as empty. If it refuses a new database for that reason, set"
-                            + " spring.flyway.baseline-on-migrate=true and spring.flyway.baseline-version=0");
+                            + " not treat a schema with lock tables as empty, and can therefore refuse a new database");
         }
     }
 

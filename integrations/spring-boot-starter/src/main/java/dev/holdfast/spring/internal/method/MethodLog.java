@@ -49,7 +49,8 @@ public final class MethodLog {
                 "joined-name",
                 "the name \"" + expression + "\" joins the elements of a collection or an array into one lock, so"
                         + " calls that share only some elements run together. To lock each element, write a projection"
-                        + " such as \"#ids.!['product:' + #this]\"" + RENAMING,
+                        + " such as \"#ids.!['product:' + #this]\", and pass it no empty collection"
+                        + RENAMING,
                 "If the elements are meant as one name");
     }
 

@@ -119,8 +119,9 @@ public final class EarlyReleases implements GrantObserver {
                             + " inside it, had been released. The next holder does not see the uncommitted writes, and"
                             + " can repeat or overwrite them. Move the lock call outside the transaction; for"
                             + " @SchedulerLock, @EnableSchedulerLock(order = 0) does that. If a framework such as Spring"
-                            + " Batch begins the transaction, replace the call by @DistributedLock on a method of your"
-                            + " own bean. If the lock protects no write of this transaction");
+                            + " Batch begins the transaction, run it at READ COMMITTED, and replace the calls by one"
+                            + " @DistributedLock method that names all of its locks. If the lock protects no write of"
+                            + " this transaction");
         }
     }
 }

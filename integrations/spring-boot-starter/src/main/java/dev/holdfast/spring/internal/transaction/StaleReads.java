@@ -18,13 +18,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Warns if the database or a framework on the current thread would answer reads under a lock with data from before that
- * lock. Each remedy works at every isolation level.
+ * lock. Naming the lock on the outermost method works at every isolation level.
  */
 public final class StaleReads {
     private static final String LOCK_OUTERMOST = "Name this lock on the outermost transactional method";
     private static final String SNAPSHOT =
             "the call joins a transaction at REPEATABLE READ. If that transaction has read anything, the method sees"
-                    + " the data from before the lock, and can lose updates, even with a fence. " + LOCK_OUTERMOST;
+                    + " the data from before the lock, and can lose updates, even with a fence. " + LOCK_OUTERMOST
+                    + ". If that method cannot name it, as in Spring Batch, run the transaction at READ COMMITTED";
     private static final String SESSION_SNAPSHOT =
             "an open JPA session has kept a connection at REPEATABLE READ without auto-commit. If it has made a query outside"
                     + " a transaction, the method sees the data from before the lock, and can lose updates. Set"
