@@ -96,7 +96,7 @@ final class Session {
         return leaderContact.beforeWrite(time.nanoTime(), timeout());
     }
 
-    /** Records a successful write. */
+    /** Records a write that the leader has committed for this session. */
     void writeSucceeded(Confirmation write) {
         leaderContact.requestCompleted(write.sentAt(), time.nanoTime(), timeout());
         // A race can only replace the value with an earlier successful write, which is safe.

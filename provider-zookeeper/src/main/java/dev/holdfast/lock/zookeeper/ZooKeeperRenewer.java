@@ -26,9 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Only a write can do that, because a server that is partitioned from the leader still serves reads and pings. The
  * write is a transaction of {@code check} operations: it changes nothing, but goes through the leader and a quorum's
- * logs. This class is thread-safe.
- *
- * <p>Unlike {@code setData}, a check triggers no watches.
+ * logs. Unlike {@code setData}, a check triggers no watches. This class is thread-safe.
  */
 final class ZooKeeperRenewer {
     /** A completed check of all held znodes of a session. */
@@ -86,7 +84,7 @@ final class ZooKeeperRenewer {
                     || round.session() != session
                     || (round.confirmation().sentAt() - calledAt < 0 && !covers(round, holds))) {
                 round = new Round(session, session.beforeWrite());
-                checkAll(session, session.heldPaths(), deadline);
+                checkAll(round, deadline);
                 lastRound = round;
             }
             return round;
@@ -137,7 +135,7 @@ final class ZooKeeperRenewer {
             return leaseStart(session, lastWrite, lease);
         }
         Confirmation confirmation = session.beforeWrite();
-        Code code = check(session, List.of(node.path()), deadline);
+        Code code = sessions.await(sendCheck(session, List.of(node.path())), deadline, "multi").code();
         if (code != Code.OK) {
             throw ZooKeeperErrors.failed(sessions.servers(), "multi", code);
         }
@@ -153,45 +151,57 @@ final class ZooKeeperRenewer {
         return time.nanoTime() - instant < validity.apply(lease).toNanos() / divisor;
     }
 
-    /** Checks znodes in batches. Removes missing ones from the session, and repeats their batch without them. */
-    private void checkAll(Session session, List<String> paths, long deadline)
-            throws BackendException, InterruptedException {
-        for (List<String> batch : session.batches(paths, juteMaxBuffer)) {
-            while (!batch.isEmpty()) {
-                Code code = check(session, batch, deadline);
-                if (code == Code.OK) {
-                    break;
-                }
-                if (code != Code.NONODE) {
-                    throw ZooKeeperErrors.failed(sessions.servers(), "multi", code);
-                }
-                Set<String> missing = findMissing(session, batch, deadline);
-                missing.forEach(session::removeNode);
-                batch.removeAll(missing);
+    /**
+     * Checks all held znodes, and removes the missing ones from the session. That takes at most two round trips: one for
+     * all transactions, and one to read the znodes of those that failed with {@code NONODE}.
+     *
+     * <p>A failed transaction is not repeated, because a busy client would have released another of its znodes by then.
+     * Together with the reads, it proves as much as a successful one:
+     *
+     * <ul>
+     *   <li><b>The session was alive.</b> The leader verifies the session before it looks for a znode, and otherwise
+     *       reports {@code SESSIONEXPIRED} or {@code SESSIONMOVED}. It gives the failed transaction a zxid and commits it
+     *       like any other, so a leader without a quorum cannot respond.
+     *   <li><b>The reads are recent.</b> The client's server responds only after it has applied that zxid and all
+     *       earlier ones, however far it lagged, and the reads are sent after the response. If the client reconnects in
+     *       between, a server that lacks the zxid refuses the connection.
+     *   <li><b>A znode that a read finds existed at that zxid</b>, because it was created before the round, and its path
+     *       is never used again. A read that fails proves nothing, and fails the round.
+     * </ul>
+     *
+     * <p>Leases count from the round's confirmation, which was taken before the first transaction was sent. The round
+     * names only this backend's own znodes, so it does not depend on a chroot, on the ACL of any other znode, or on what
+     * else uses a shared session.
+     */
+    private void checkAll(Round round, long deadline) throws BackendException, InterruptedException {
+        Session session = round.session();
+        List<List<String>> batches = session.batches(session.heldPaths(), juteMaxBuffer);
+        var checks = batches.stream().map(batch -> sendCheck(session, batch)).toList();
+        List<String> unconfirmed = new ArrayList<>();
+        for (int i = 0; i < batches.size(); i++) {
+            Code code = sessions.await(checks.get(i), deadline, "multi").code();
+            if (code == Code.NONODE) {
+                session.writeSucceeded(round.confirmation());
+                unconfirmed.addAll(batches.get(i));
+            } else if (code != Code.OK) {
+                throw ZooKeeperErrors.failed(sessions.servers(), "multi", code);
             }
         }
+        removeMissing(session, unconfirmed.stream().filter(session::isHeld).toList(), deadline);
     }
 
-    private Code check(Session session, List<String> paths, long deadline)
+    private void removeMissing(Session session, List<String> paths, long deadline)
             throws BackendException, InterruptedException {
-        return sessions.await(sendCheck(session, paths), deadline, "multi").code();
+        var stats = paths.stream().map(session::stat).toList();
+        for (int i = 0; i < paths.size(); i++) {
+            if (sessions.awaitStat(stats.get(i), deadline) == null) {
+                session.removeNode(paths.get(i));
+            }
+        }
     }
 
     /** Sends a transaction that succeeds if the session is alive and all paths exist. */
     CompletableFuture<Response<List<OpResult>>> sendCheck(Session session, List<String> paths) {
         return session.commit(paths.stream().map(path -> Op.check(path, -1)).toList());
-    }
-
-    private Set<String> findMissing(Session session, List<String> paths, long deadline)
-            throws BackendException, InterruptedException {
-        Map<String, CompletableFuture<Response<Stat>>> stats = new HashMap<>();
-        paths.forEach(path -> stats.put(path, session.stat(path)));
-        Set<String> missing = new HashSet<>();
-        for (Map.Entry<String, CompletableFuture<Response<Stat>>> entry : stats.entrySet()) {
-            if (sessions.await(entry.getValue(), deadline, "exists").code() == Code.NONODE) {
-                missing.add(entry.getKey());
-            }
-        }
-        return missing;
     }
 }
