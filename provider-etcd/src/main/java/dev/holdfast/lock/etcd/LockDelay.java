@@ -44,7 +44,7 @@ final class LockDelay {
 
     /** Gets the lease ready that {@link #enqueue} will need, so that it costs no round trip of its own. */
     CompletableFuture<?> prefetchLease(MemberClient client, Duration length, Freshness freshness) {
-        return enabled ? leases.get(client, length, freshness) : CompletableFuture.completedFuture(true);
+        return enabled ? leases.get(client, length, freshness, 0) : CompletableFuture.completedFuture(true);
     }
 
     /** Sends a transaction that creates the contender's keys, and supplies it with the lease for the marker. */
@@ -57,7 +57,7 @@ final class LockDelay {
         if (marker == null) {
             return transaction.apply(null);
         }
-        return leases.get(client, contender.leaseLength(), freshness).thenCompose(lease -> {
+        return leases.get(client, contender.leaseLength(), freshness, 1).thenCompose(lease -> {
             marker.beforeWrite(lease);
             return transaction.apply(lease).thenApply(view -> {
                 if (view.status() == QueueView.Status.CREATED) {
@@ -81,7 +81,10 @@ final class LockDelay {
             return CompletableFuture.completedFuture(Collections.nCopies(contenders.size(), true));
         }
         Duration length = contenders.get(0).leaseLength();
-        return (fresh ? leases.getNew(client, length) : leases.get(client, length, Freshness.WHOLE_LEASE))
+        int markers = contenders.size();
+        return (fresh
+                        ? leases.getNew(client, length, markers)
+                        : leases.get(client, length, Freshness.WHOLE_LEASE, markers))
                 .thenCompose(lease -> move(client, contenders, lease))
                 .exceptionallyCompose(failure -> {
                     if (EtcdErrors.isDatabaseFull(failure)) {

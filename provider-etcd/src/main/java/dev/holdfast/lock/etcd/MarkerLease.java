@@ -15,6 +15,7 @@ final class MarkerLease {
     private final long sentAt;
     private final LongConsumer revoke;
     private final AtomicInteger references = new AtomicInteger(1);
+    private final AtomicInteger releases = new AtomicInteger();
 
     /**
      * Creates a lease with one reference.
@@ -60,7 +61,13 @@ final class MarkerLease {
         return references.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
     }
 
+    /** Returns how many references have been released so far. */
+    int releases() {
+        return releases.get();
+    }
+
     void release() {
+        releases.incrementAndGet();
         if (references.decrementAndGet() == 0) {
             revoke.accept(id);
         }

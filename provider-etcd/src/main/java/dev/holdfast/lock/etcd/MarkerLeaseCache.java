@@ -10,9 +10,16 @@ import java.util.function.Predicate;
 
 /**
  * Grants the leases for lock-delay markers, and shares each one among the requests of a short period. A busy client
- * therefore grants one every two seconds for the default lease. Thread-safe; no method blocks.
+ * therefore grants one every two seconds for the default lease, and another whenever a lease is full. Thread-safe; no
+ * method blocks.
  */
 final class MarkerLeaseCache {
+    /**
+     * The most markers that a lease carries at once. Since etcd 3.5.30 and 3.6.11, a put checks the user's permission on
+     * every key of its lease while all other writes wait, so filling a lease takes quadratic time.
+     */
+    private static final int MAX_MARKERS = 2 * QueueRequests.MAX_BATCH;
+
     private final LeasePool leasePool;
     private final TimeSource time;
     private final long operationTimeout;
@@ -35,6 +42,8 @@ final class MarkerLeaseCache {
         final long sentAt = time.nanoTime();
         final CompletableFuture<MarkerLease> lease = new CompletableFuture<>();
         volatile long receivedAt;
+        /** Counts the markers for which callers were given this lease. Guarded by the entry in {@link #latest}. */
+        long admitted;
 
         Grant(MemberClient client, Duration length) {
             this.client = client;
@@ -54,6 +63,14 @@ final class MarkerLeaseCache {
                 return client.equals(other) && recent && now - sentAt <= operationTimeout / 4;
             }
             return now - receivedAt <= maxAge || (recent && now - receivedAt <= receivedAt - sentAt);
+        }
+
+        /** Returns whether more markers fit. Those that have left the lease do not count, so free locks never fill it. */
+        boolean hasRoomFor(int markers) {
+            long departed = lease.isDone() && !lease.isCompletedExceptionally()
+                    ? lease.join().releases()
+                    : 0;
+            return admitted - departed + markers <= MAX_MARKERS;
         }
 
         void send() {
@@ -82,24 +99,31 @@ final class MarkerLeaseCache {
         }
     }
 
-    /** Returns a recently granted lease. The caller must {@linkplain MarkerLease#retain retain} it before use. */
-    CompletableFuture<MarkerLease> get(MemberClient client, Duration length, Freshness freshness) {
-        return get(client, length, cached -> cached.isUsableOn(client, freshness));
+    /**
+     * Returns a recently granted lease with room for this number of markers. The caller must {@linkplain
+     * MarkerLease#retain retain} it for each marker before use.
+     */
+    CompletableFuture<MarkerLease> get(MemberClient client, Duration length, Freshness freshness, int markers) {
+        return get(
+                client, length, markers, cached -> cached.isUsableOn(client, freshness) && cached.hasRoomFor(markers));
     }
 
     /** Returns a lease that is granted after this call, and must be retained in the same way. */
-    CompletableFuture<MarkerLease> getNew(MemberClient client, Duration length) {
-        return get(client, length, cached -> false);
+    CompletableFuture<MarkerLease> getNew(MemberClient client, Duration length, int markers) {
+        return get(client, length, markers, cached -> false);
     }
 
-    private CompletableFuture<MarkerLease> get(MemberClient client, Duration length, Predicate<Grant> usable) {
+    private CompletableFuture<MarkerLease> get(
+            MemberClient client, Duration length, int markers, Predicate<Grant> usable) {
         Grant[] created = new Grant[1];
         Grant grant = latest.compute(length, (key, cached) -> {
-            if (cached != null && usable.test(cached)) {
-                return cached;
+            Grant chosen = cached;
+            if (chosen == null || !usable.test(chosen)) {
+                chosen = new Grant(client, length);
+                created[0] = chosen;
             }
-            created[0] = new Grant(client, length);
-            return created[0];
+            chosen.admitted += markers;
+            return chosen;
         });
         if (created[0] != null) {
             grant.send();

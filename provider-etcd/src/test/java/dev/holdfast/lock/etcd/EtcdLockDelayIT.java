@@ -11,18 +11,28 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.memory.VirtualTime;
+import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
+import io.etcd.jetcd.KeyValue;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a lock stays taken for the rest of its lease when the holder's key vanishes without a release. */
@@ -88,6 +98,54 @@ class EtcdLockDelayIT extends SingleMemberFixture {
         route.hold();
         assertThat(server.markers("delay-dead")).hasSize(1);
         Wait.until("the marker expires", () -> server.markers("delay-dead").isEmpty());
+    }
+
+    /** Returns the number of markers on each lease, for the locks whose names have this prefix. */
+    private Collection<Long> markersPerLease(String prefix) {
+        return server.keysWithPrefix("holdfast/lock/" + prefix).stream()
+                .filter(key -> key.getKey().toString().contains("\tdelay/"))
+                .collect(Collectors.groupingBy(KeyValue::getLease, Collectors.counting()))
+                .values();
+    }
+
+    @Test
+    void leaseCarriesABoundedNumberOfMarkers() throws Exception {
+        LockBackend backend = clients.backend(new EtcdLockProvider(), server.options("?operation-timeout=20s"));
+        Duration length = Duration.ofMinutes(5);
+        List<CompletableFuture<AcquireResult>> acquires = IntStream.range(0, 300)
+                .mapToObj(i -> Background.start(
+                        () -> backend.acquire(TestAttempt.of("delay-many-" + i, length), Wait.inMillis(20_000))))
+                .toList();
+        List<RenewTogether.Renewal> renewals = acquires.stream()
+                .map(result -> new RenewTogether.Renewal(((AcquireResult.Granted) result.join()).hold(), length))
+                .toList();
+        assertThat(markersPerLease("delay-many-")).isNotEmpty().allMatch(markers -> markers <= 128);
+
+        assertThat(((RenewTogether) backend).renew(renewals, Wait.inMillis(20_000)))
+                .hasOnlyElementsOfType(HoldState.Held.class);
+        Collection<Long> renewed = markersPerLease("delay-many-");
+        assertThat(renewed).allMatch(markers -> markers <= 128);
+        assertThat(renewed.stream().mapToLong(Long::longValue).sum()).isEqualTo(renewals.size());
+    }
+
+    @Test
+    void releasedMarkersLeaveRoomOnTheirLease() throws Exception {
+        try (Client jetcd = server.sharedClient()) {
+            VirtualTime stopped = new VirtualTime();
+            // No lease is revoked while time stands still, so the cache needs no pool that sends requests.
+            MarkerLeaseCache cache = new MarkerLeaseCache(new LeasePool(null, stopped), stopped, 1);
+            MemberClient member = Clients.member(jetcd);
+            Set<Long> leases = new HashSet<>();
+            for (int i = 0; i < 1000; i++) {
+                MarkerLease lease = cache.get(member, SHORT_LEASE, Freshness.RENEWED_LEASE, 1)
+                        .get();
+                DelayMarker marker = new DelayMarker(ByteSequence.EMPTY);
+                marker.beforeWrite(lease);
+                marker.deleted();
+                leases.add(lease.id());
+            }
+            assertThat(leases).hasSize(1);
+        }
     }
 
     @Test
