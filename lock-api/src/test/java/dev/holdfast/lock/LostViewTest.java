@@ -1,11 +1,14 @@
 package dev.holdfast.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.spi.TimeSource;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -79,6 +82,40 @@ class LostViewTest extends VirtualTimeTestBase {
             assertThat(view.tryLock(1, TimeUnit.SECONDS)).isTrue();
             time.sleep(ms(1));
             assertThat(warnings).anyMatch(warning -> warning.contains("ended without unlocking lock \"x\""));
+        });
+    }
+
+    /** The check finds "a" first, and the other thread unlocks and ends while the check handles that lock. */
+    @Test
+    void aThreadThatUnlocksDuringTheCheckIsNotReported() throws Exception {
+        CompletableFuture<Void> unlock = new CompletableFuture<>();
+        AtomicReference<Thread> orderly = new AtomicReference<>();
+        TimeSource pausingCheck = new RecordedTimers(time) {
+            @Override
+            public void execute(Runnable task) {
+                boolean inCheck = StackWalker.getInstance()
+                        .walk(frames ->
+                                frames.anyMatch(frame -> frame.getClassName().endsWith(".ViewHolds")
+                                        && frame.getMethodName().equals("run")));
+                if (inCheck && unlock.complete(null)) {
+                    assertThatCode(orderly.get()::join).doesNotThrowAnyException();
+                }
+                super.execute(task);
+            }
+        };
+        timed(() -> {
+            LockClient client =
+                    LockClient.open(provider, LockOptions.builder("memory").build(), pausingCheck);
+            orderly.set(time.start(() -> {
+                Lock view = client.asLock(LockRequest.of("b"));
+                view.lock();
+                assertThatCode(() -> join(unlock)).doesNotThrowAnyException();
+                view.unlock();
+            }));
+            time.start(client.asLock(LockRequest.of("a"))::lock).join();
+            time.sleep(s(1));
+            assertThat(unlock).isDone();
+            assertThat(warnings).singleElement().asString().contains("ended without unlocking lock \"a\"");
         });
     }
 

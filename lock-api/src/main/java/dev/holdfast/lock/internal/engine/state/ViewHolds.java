@@ -192,7 +192,9 @@ public final class ViewHolds implements MaintenanceLoop.Job {
     public long run(long now) {
         if (now - nextCheckAt >= 0) {
             for (Holder holder : holders.values().stream().flatMap(List::stream).toList()) {
-                if (!holder.thread.isAlive()) {
+                // The thread may have unlocked since the list was copied. Test that second, when it can no longer
+                // change.
+                if (!holder.thread.isAlive() && !holder.left.isDone()) {
                     log.log(
                             System.Logger.Level.WARNING,
                             "Thread " + Names.quoted(holder.thread.getName()) + " ended without unlocking lock "
