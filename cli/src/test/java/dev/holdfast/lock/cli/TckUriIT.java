@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -76,6 +77,19 @@ class TckUriIT {
                 + SharedRedis.PASSWORD;
         String check = "L8_killedHolderBlocksForItsLeaseOnly";
         assertThat(assertPasses(uri, "--only", check)).contains("\u2714 " + check);
+    }
+
+    /** The client repeats a request at the next member, so a fault must be waiting there too. */
+    @Test
+    void etcdWithThreeMembers() throws Exception {
+        try (Servers etcd = Servers.etcd(3)) {
+            String members = etcd.nodes().stream()
+                    .map(node -> LockOptions.show(node.address()))
+                    .collect(Collectors.joining(","));
+            assertThat(assertPasses(
+                            "etcd://" + members, "--only", "G1_underReplyLost", "--only", "G1_underLateRequest"))
+                    .contains("\u2714 G1_underReplyLost", "\u2714 G1_underLateRequest");
+        }
     }
 
     @Test

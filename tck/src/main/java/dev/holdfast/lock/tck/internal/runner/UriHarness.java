@@ -137,8 +137,10 @@ public final class UriHarness implements Harness, LeaseChoice.Adjustable {
         List<InetSocketAddress> servers = options.hosts(0).stream()
                 .map(host -> new InetSocketAddress(host.getHostString(), host.getPort()))
                 .toList();
+        // A client that repeats its request at the next server would escape a fault on its current link.
         return LinkRoute.toServers(
-                provider, servers, links -> options.toBuilder().hosts(links));
+                        provider, servers, links -> options.toBuilder().hosts(links))
+                .everywhere();
     }
 
     /** Opts in to the checks of this revision of the specification. */
