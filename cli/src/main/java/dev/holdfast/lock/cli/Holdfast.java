@@ -87,7 +87,16 @@ public final class Holdfast {
 
     private int execute(ParseResult parsed) {
         LibraryLog.setEnabled(stacktrace);
+        boolean helpRequested = false;
         for (ParseResult command = parsed; command != null; command = command.subcommand()) {
+            helpRequested |= command.isUsageHelpRequested() || command.isVersionHelpRequested();
+            // Otherwise "run ... df -h" would print the help, run nothing and report success.
+            if (helpRequested && command.commandSpec().userObject() instanceof RunCommand run && run.hasProgram()) {
+                throw new ParameterException(
+                        command.commandSpec().commandLine(),
+                        "-h, --help, -V and --version cannot be combined with a program. "
+                                + StrayArgument.SEPARATOR_HINT);
+            }
             command.commandSpec().args().forEach(Holdfast::checkEncoding);
         }
         return new CommandLine.RunLast().execute(parsed);

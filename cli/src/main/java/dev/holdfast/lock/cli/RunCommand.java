@@ -172,6 +172,11 @@ final class RunCommand implements Callable<Integer> {
         this.err = err;
     }
 
+    /** Returns whether the arguments name a program. It takes the URI's place if a script's URI variable is empty. */
+    boolean hasProgram() {
+        return !command.isEmpty() || !(uri.isEmpty() || uri.equals("-") || uri.contains(":"));
+    }
+
     @Override
     public Integer call() throws InterruptedException {
         LockRequest request;

@@ -15,6 +15,8 @@ import picocli.CommandLine.UnmatchedArgumentException;
 
 /** Describes the first argument that a command does not accept, and quotes it unless it can be part of a password. */
 final class StrayArgument {
+    static final String SEPARATOR_HINT = "If the option is the program's, put -- before the program.";
+
     private StrayArgument() {}
 
     static String describe(UnmatchedArgumentException stray, List<String> arguments) {
@@ -34,7 +36,7 @@ final class StrayArgument {
                 + nearest(word, known)
                         .map(name -> " Did you mean " + name + "?")
                         .orElse("")
-                + (mayBeProgramsOption ? " If the option is the program's, put -- before the program." : "");
+                + (mayBeProgramsOption ? " " + SEPARATOR_HINT : "");
     }
 
     /** Hides whatever follows the name, as in {@code -pSECRET} or a quoted {@code '--password SECRET'}. */

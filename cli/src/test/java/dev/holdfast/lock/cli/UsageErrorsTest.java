@@ -154,6 +154,33 @@ class UsageErrorsTest {
     }
 
     @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "run --name n memory: df -h",
+                "run --name n memory: df -hT",
+                "run --name n memory: ssh -V",
+                "run --name n memory: pg_dump -h db",
+                "run --name n memory: pg_dump --version",
+                "run --name n memory: --help -- true",
+                "run --name n df -h",
+                "-V run --name n memory: true"
+            })
+    void helpOrVersionBesideAProgramIsAUsageError(String command) {
+        ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
+        assertThat(result.exit()).isEqualTo(2);
+        assertThat(result.out()).isEmpty();
+        assertThat(result.err()).contains("put -- before the program");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"run -h", "run --name n -h", "run --name n memory: -h", "run --name n - -h"})
+    void helpWithoutAProgramIsShown(String command) {
+        ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
+        assertThat(result.exit()).isZero();
+        assertThat(result.out()).startsWith("Usage: holdfast run");
+    }
+
+    @ParameterizedTest
     @CsvSource({"help, --help", "help run, run --help", "version, --version", "version -V, -V"})
     void helpAndVersionAreCommandsToo(String command, String option) {
         ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
