@@ -2,6 +2,8 @@ package dev.holdfast.lock.postgresql;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import org.postgresql.core.BaseConnection;
+import org.postgresql.util.PSQLState;
 
 /** Lends JDBC connections in auto-commit mode. Implementations are thread-safe. */
 interface ConnectionSource {
@@ -31,9 +33,29 @@ interface ConnectionSource {
     /** Closes a connection's socket, which also ends a call that is blocked on it. */
     static void abort(Connection connection) {
         try {
-            connection.abort(Runnable::run);
+            // c3p0 never takes back a connection whose wrapper was aborted.
+            unwrap(connection).abort(Runnable::run);
         } catch (SQLException | RuntimeException e) {
             PostgresErrors.LOG.log(System.Logger.Level.DEBUG, "Aborting a connection failed", e);
+        }
+    }
+
+    /**
+     * Returns the driver's connection, or the wrapper if that is closed or cannot be unwrapped.
+     *
+     * @throws SQLException if the driver's connection is closed already, so that nothing is left to abort
+     */
+    private static Connection unwrap(Connection pooled) throws SQLException {
+        try {
+            Connection driver = pooled.unwrap(BaseConnection.class);
+            // Druid unwraps a closed wrapper too, although another borrower may have the connection by then.
+            return pooled.isClosed() ? pooled : driver;
+        } catch (SQLException | RuntimeException e) {
+            if (e instanceof SQLException failure
+                    && PSQLState.CONNECTION_DOES_NOT_EXIST.getState().equals(failure.getSQLState())) {
+                throw failure;
+            }
+            return pooled;
         }
     }
 

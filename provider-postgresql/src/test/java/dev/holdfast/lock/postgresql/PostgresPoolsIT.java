@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -99,6 +100,30 @@ class PostgresPoolsIT extends SchemaPerTest {
             server.resetConnectionsOf(schema);
             assertThat(client.acquire(LOCK).release()).isEqualTo(ReleaseOutcome.RELEASED);
             assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
+        }
+        Wait.until("all connections are returned", () -> pool.borrowed().getAsInt() == 0);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void abortedConnectionIsNotLentAgain(JdbcPool kind) throws Exception {
+        JdbcPool.Open pool = openPool(kind);
+        ApplicationSource source = ApplicationSource.read(
+                pool.source(), LockOptions.builder("postgresql").build().reader(List.of()), Wait.TIME);
+        Connection connection = source.borrow();
+
+        ConnectionSource.abort(connection);
+        source.giveBack(connection, true);
+
+        Wait.until("the connection is returned", () -> pool.borrowed().getAsInt() == 0);
+        pool.assertConnectionsWork();
+    }
+
+    @Test
+    void wrapperThatCannotBeUnwrappedIsAborted() throws Exception {
+        try (Connection driver = server.dataSource().getConnection()) {
+            ConnectionSource.abort(JdbcPool.opaque(driver));
+            assertThat(driver.isClosed()).isTrue();
         }
     }
 }

@@ -4,8 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.alibaba.druid.pool.DruidDataSource;
 import com.alibaba.druid.pool.vendor.MySqlExceptionSorter;
+import com.mchange.v2.c3p0.ComboPooledDataSource;
 import com.p6spy.engine.spy.P6DataSource;
 import com.zaxxer.hikari.HikariDataSource;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -15,7 +19,7 @@ import java.util.function.IntSupplier;
 import javax.sql.DataSource;
 import org.apache.commons.dbcp2.BasicDataSource;
 
-/** The connection pools that applications use, with their default settings. A module must declare all five libraries. */
+/** The connection pools that applications use, with their default settings. A module must declare all six libraries. */
 public enum JdbcPool {
     HIKARI,
     DRUID,
@@ -24,7 +28,10 @@ public enum JdbcPool {
     /** P6Spy's wrappers return themselves when they are unwrapped to a JDBC interface. */
     DRUID_IN_P6SPY,
     TOMCAT,
-    DBCP2;
+    DBCP2,
+    /** c3p0 never takes back a connection whose proxy was aborted. */
+    C3P0,
+    C3P0_IN_P6SPY;
 
     /**
      * An open pool.
@@ -73,13 +80,7 @@ public enum JdbcPool {
                 }
                 yield new Open(pool, pool::getActiveCount, pool::close);
             }
-            case DRUID_IN_P6SPY -> {
-                // By default, P6Spy logs every statement to a file in the working directory.
-                System.setProperty("p6spy.config.modulelist", "com.p6spy.engine.spy.P6SpyFactory");
-                System.setProperty("p6spy.config.appender", "com.p6spy.engine.spy.appender.StdoutLogger");
-                Open druid = DRUID.open(url, user, password);
-                yield new Open(new P6DataSource(druid.source()), druid.borrowed(), druid.closer());
-            }
+            case DRUID_IN_P6SPY -> inP6Spy(DRUID.open(url, user, password));
             case TOMCAT -> {
                 var pool = new org.apache.tomcat.jdbc.pool.DataSource();
                 pool.setDriverClassName(DriverManager.getDriver(url).getClass().getName());
@@ -95,7 +96,48 @@ public enum JdbcPool {
                 pool.setPassword(password);
                 yield new Open(pool, pool::getNumActive, () -> close(pool));
             }
+            case C3P0 -> {
+                ComboPooledDataSource pool = new ComboPooledDataSource();
+                pool.setJdbcUrl(url);
+                pool.setUser(user);
+                pool.setPassword(password);
+                yield new Open(pool, () -> borrowed(pool), pool::close);
+            }
+            case C3P0_IN_P6SPY -> inP6Spy(C3P0.open(url, user, password));
         };
+    }
+
+    /** Returns a wrapper that refuses to be unwrapped and, like a pool's, leaves the connection open when it is closed. */
+    public static Connection opaque(Connection connection) {
+        InvocationHandler handler = (proxy, method, arguments) -> {
+            try {
+                return switch (method.getName()) {
+                    case "isWrapperFor" -> false;
+                    case "unwrap" -> throw new SQLException("Not a wrapper");
+                    case "close" -> null;
+                    default -> method.invoke(connection, arguments);
+                };
+            } catch (InvocationTargetException e) {
+                throw e.getCause();
+            }
+        };
+        return (Connection)
+                Proxy.newProxyInstance(JdbcPool.class.getClassLoader(), new Class<?>[] {Connection.class}, handler);
+    }
+
+    private static Open inP6Spy(Open pool) {
+        // By default, P6Spy logs every statement to a file in the working directory.
+        System.setProperty("p6spy.config.modulelist", "com.p6spy.engine.spy.P6SpyFactory");
+        System.setProperty("p6spy.config.appender", "com.p6spy.engine.spy.appender.StdoutLogger");
+        return new Open(new P6DataSource(pool.source()), pool.borrowed(), pool.closer());
+    }
+
+    private static int borrowed(ComboPooledDataSource pool) {
+        try {
+            return pool.getNumBusyConnections() + pool.getNumUnclosedOrphanedConnections();
+        } catch (SQLException e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     private static void close(BasicDataSource pool) {

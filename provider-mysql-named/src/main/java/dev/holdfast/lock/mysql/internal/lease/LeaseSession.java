@@ -1,7 +1,7 @@
 package dev.holdfast.lock.mysql.internal.lease;
 
 import dev.holdfast.lock.Credentials;
-import dev.holdfast.lock.mysql.internal.server.DriverStatements;
+import dev.holdfast.lock.mysql.internal.server.DriverObjects;
 import dev.holdfast.lock.mysql.internal.server.JdbcSettings;
 import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
@@ -50,7 +50,7 @@ final class LeaseSession implements SqlSession {
         this.login = login;
         earlier = JdbcSettings.replace(connection, JdbcSettings.millis(timeoutNanos));
         pooled = connection.createStatement();
-        statement = DriverStatements.unwrap(pooled, Statement.class);
+        statement = DriverObjects.unwrap(pooled, Statement.class);
         try (ResultSet row = statement.executeQuery("SELECT " + SessionSchema.COLUMNS)) {
             row.next();
             schema = SessionSchema.read(row, 1);

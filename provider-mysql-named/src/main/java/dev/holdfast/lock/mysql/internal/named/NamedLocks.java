@@ -1,6 +1,6 @@
 package dev.holdfast.lock.mysql.internal.named;
 
-import dev.holdfast.lock.mysql.internal.server.DriverStatements;
+import dev.holdfast.lock.mysql.internal.server.DriverObjects;
 import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
 import dev.holdfast.lock.mysql.internal.server.SqlSession;
@@ -123,7 +123,7 @@ final class NamedLocks {
     private ResultSet query(PreparedStatement prepared, String namedLock) throws SQLException {
         session.applyDeadline();
         prepared.setString(1, namedLock);
-        return DriverStatements.unwrap(prepared, PreparedStatement.class).executeQuery();
+        return DriverObjects.unwrap(prepared, PreparedStatement.class).executeQuery();
     }
 
     /** Runs a query, possibly guarded, that returns one character per named lock. */

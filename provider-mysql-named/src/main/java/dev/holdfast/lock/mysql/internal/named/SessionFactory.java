@@ -2,7 +2,7 @@ package dev.holdfast.lock.mysql.internal.named;
 
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
-import dev.holdfast.lock.mysql.internal.server.DriverStatements;
+import dev.holdfast.lock.mysql.internal.server.DriverObjects;
 import dev.holdfast.lock.mysql.internal.server.JdbcSettings;
 import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
@@ -97,7 +97,7 @@ final class SessionFactory {
 
         // Unlike an unwrapped connection, an unwrapped statement stops working if the pool takes the connection back.
         Statement pooled = connection.createStatement();
-        Statement statement = DriverStatements.unwrap(pooled, Statement.class);
+        Statement statement = DriverObjects.unwrap(pooled, Statement.class);
         // With a default fetch size, a driver may use cursors, which allow only one statement per request.
         statement.setFetchSize(0);
         UUID uuid = UUID.randomUUID();

@@ -28,7 +28,8 @@ public interface SqlSession {
     /** Closes a connection immediately, even during a request. */
     static void abort(Connection connection) {
         try {
-            connection.abort(Runnable::run);
+            // c3p0 never takes back a connection whose wrapper was aborted.
+            DriverObjects.unwrap(connection).abort(Runnable::run);
             // HikariCP evicts a connection only after a connection error. MariaDB's driver throws one here, but reports
             // a syntax error when the pool resets the network timeout in close().
             connection.prepareStatement("SELECT 1").close();

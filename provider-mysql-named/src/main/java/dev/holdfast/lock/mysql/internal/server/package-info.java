@@ -6,7 +6,7 @@
  *   <li>Settings: {@code MySqlSettings} and {@code LeaseSettings} hold the options. {@code JdbcParameters} translates
  *       the parameters of a JDBC URL.
  *   <li>Sessions: each algorithm implements {@code SqlSession} on connections from a {@code ConnectionSource}, with
- *       {@code JdbcSettings}, {@code SessionVariables}, {@code SessionSchema}, {@code DriverStatements} and
+ *       {@code JdbcSettings}, {@code SessionVariables}, {@code SessionSchema}, {@code DriverObjects} and
  *       {@code SessionCloser}.
  *   <li>SQL: {@code MySqlDialect} has the differences between MySQL and MariaDB. {@code MySqlErrors} classifies errors.
  *   <li>Probes: {@code MySqlProbe} reads a server's configuration, with {@code ReplicationProbe}, {@code SemiSync} and

@@ -230,6 +230,25 @@ abstract class LeaseConnectionsContract extends LeaseTableFixture {
         }
     }
 
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource
+    void poolGetsItsConnectionsBackAfterAReset(JdbcPool kind) throws Exception {
+        grant("ALL");
+        try (Link link = Link.to(server::address)) {
+            String url = server.dataSource()
+                    .getUrl()
+                    .replace(LockOptions.show(server.address()), LockOptions.show(link.address()));
+            try (JdbcPool.Open pool = kind.open(url, USER, TestServer.PASSWORD)) {
+                try (LockClient client = open(pool.source())) {
+                    reset(link);
+                    assertThat(client.acquire(JOB).release()).isEqualTo(ReleaseOutcome.RELEASED);
+                }
+                Wait.until("nothing is borrowed", () -> pool.borrowed().getAsInt() == 0);
+            }
+        }
+    }
+
     @Test
     void proxyThatChangesGeneratedKeysIsRefused() {
         AtomicLong latest = new AtomicLong();

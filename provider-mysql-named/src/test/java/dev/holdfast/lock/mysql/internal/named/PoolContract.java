@@ -16,6 +16,7 @@ import dev.holdfast.lock.mysql.internal.server.SqlSession;
 import dev.holdfast.lock.testing.JdbcPool;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -119,8 +120,31 @@ abstract class PoolContract {
 
             SqlSession.abort(connection);
 
-            assertThat(pool.borrowed().getAsInt()).isZero();
+            Wait.until("the connection is returned", () -> pool.borrowed().getAsInt() == 0);
             pool.assertConnectionsWork();
+        }
+    }
+
+    /** A closed wrapper of Druid still unwraps to the driver's connection, which another borrower may have by then. */
+    @Tag("full")
+    @ParameterizedTest
+    @EnumSource
+    void lateAbortSparesTheNextBorrower(JdbcPool kind) throws Exception {
+        try (JdbcPool.Open pool = openPool(kind)) {
+            Connection returned = pool.source().getConnection();
+            returned.close();
+            try (Connection next = pool.source().getConnection()) {
+                SqlSession.abort(returned);
+                assertThat(next.isValid(10)).isTrue();
+            }
+        }
+    }
+
+    @Test
+    void wrapperThatCannotBeUnwrappedIsAborted() throws Exception {
+        try (Connection driver = DriverManager.getConnection(url, USER, TestServer.PASSWORD)) {
+            SqlSession.abort(JdbcPool.opaque(driver));
+            assertThat(driver.isClosed()).isTrue();
         }
     }
 
