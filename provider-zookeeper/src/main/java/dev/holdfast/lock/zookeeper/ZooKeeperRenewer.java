@@ -7,18 +7,13 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.TimeSource;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
 import org.apache.zookeeper.OpResult;
-import org.apache.zookeeper.data.Stat;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -135,7 +130,8 @@ final class ZooKeeperRenewer {
             return leaseStart(session, lastWrite, lease);
         }
         Confirmation confirmation = session.beforeWrite();
-        Code code = sessions.await(sendCheck(session, List.of(node.path())), deadline, "multi").code();
+        Code code = sessions.await(sendCheck(session, List.of(node.path())), deadline, "multi")
+                .code();
         if (code != Code.OK) {
             throw ZooKeeperErrors.failed(sessions.servers(), "multi", code);
         }
