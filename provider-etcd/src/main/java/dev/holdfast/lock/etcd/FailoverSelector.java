@@ -180,6 +180,7 @@ final class FailoverSelector implements MemberSelector {
                 // gRPC calls the first interceptor last.
                 .interceptor(channel)
                 .interceptor(new SingleKeepAlive())
+                .interceptor(new SharedLogin())
                 .interceptor(new ReconnectDetector(() -> onReconnect.run()));
         if (logsIn) {
             builder.user(EtcdNames.utf8(login.user())).password(EtcdNames.utf8(login.password()));

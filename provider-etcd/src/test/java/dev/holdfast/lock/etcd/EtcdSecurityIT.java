@@ -11,9 +11,13 @@ import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.spi.HoldState;
+import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority;
 import dev.holdfast.lock.tck.nodes.CertificateAuthority.Identity;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.Auth;
 import io.etcd.jetcd.Client;
@@ -26,6 +30,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -223,6 +228,34 @@ class EtcdSecurityIT {
             refusedAs("", server, "/apps", "user name is empty");
         }
         refusedAs("app:hush-app", TestCluster.one(), "", "authentication is not enabled");
+    }
+
+    /** A renewal with a long deadline opens a connection of its own, which has no token yet. */
+    @Test
+    @Tag("full")
+    void concurrentRenewalsShareALogin() throws Exception {
+        String logins =
+                "grpc_server_started_total{grpc_method=\"Authenticate\",grpc_service=\"etcdserverpb.Auth\",grpc_type=\"unary\"}";
+        Duration lease = Duration.ofMinutes(5);
+        try (TestCluster server = TestCluster.of(1);
+                Clients own = new Clients()) {
+            try (Client admin = TestCluster.client(server.nodes())) {
+                user(admin.getAuthClient(), "root", "hush-root", "root");
+                admin.getAuthClient().authEnable().get(5, TimeUnit.SECONDS);
+            }
+            LockBackend backend = own.backend(new EtcdLockProvider(), as("root:hush-root", server, ""));
+            List<RenewTogether.Renewal> renewals = new ArrayList<>();
+            for (int i = 0; i < 100; i++) {
+                renewals.add(
+                        new RenewTogether.Renewal(Clients.granted(backend, TestAttempt.of("x" + i, lease)), lease));
+            }
+            long before = server.metric(logins);
+
+            List<HoldState> states = ((RenewTogether) backend).renew(renewals, Wait.inMillis(20_000));
+
+            assertThat(server.metric(logins) - before).isBetween(1L, 5L);
+            assertThat(states).hasOnlyElementsOfType(HoldState.Held.class);
+        }
     }
 
     private static void refusedAs(String user, TestCluster server, String path, String reason) {
