@@ -137,10 +137,12 @@ public final class UriHarness implements Harness, LeaseChoice.Adjustable {
         List<InetSocketAddress> servers = options.hosts(0).stream()
                 .map(host -> new InetSocketAddress(host.getHostString(), host.getPort()))
                 .toList();
-        // A client that repeats its request at the next server would escape a fault on its current link.
-        return LinkRoute.toServers(
-                        provider, servers, links -> options.toBuilder().hosts(links))
-                .everywhere();
+        LinkRoute route = LinkRoute.toServers(
+                provider, servers, links -> options.toBuilder().hosts(links));
+        // A client that repeats its request at the next server would escape a fault on its current link. A
+        // session-based
+        // client reconnects instead, and would lose its handshake with each of the other servers.
+        return timing.reconnect().isZero() ? route.everywhere() : route;
     }
 
     /** Opts in to the checks of this revision of the specification. */
