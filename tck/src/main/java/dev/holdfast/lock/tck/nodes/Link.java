@@ -9,6 +9,8 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
@@ -18,6 +20,10 @@ import java.util.function.Supplier;
  * <p>The proxy knows no protocol: a request is whatever a client sends in one write on one connection. Thread-safe.
  */
 public final class Link implements AutoCloseable {
+    private static final int BIND_ATTEMPTS = 10;
+    /** The ports that the links of this JVM have had. */
+    private static final Set<Integer> USED_PORTS = ConcurrentHashMap.newKeySet();
+
     private final Supplier<InetSocketAddress> target;
     private final ServerSocket listener;
     private final LinkState state = new LinkState();
@@ -25,11 +31,29 @@ public final class Link implements AutoCloseable {
     private Link(Supplier<InetSocketAddress> target) {
         this.target = target;
         try {
-            listener = new ServerSocket(0, 256, InetAddress.getLoopbackAddress());
+            listener = listen();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         LinkConnection.startThread("accept", this::accept);
+    }
+
+    /**
+     * Prefers a port that no earlier link had, because drivers remember servers by address. For ten seconds,
+     * PostgreSQL's driver would skip the primary at a port that has just led to a standby.
+     */
+    private static ServerSocket listen() throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            ServerSocket socket = new ServerSocket(0, 256, InetAddress.getLoopbackAddress());
+            if (USED_PORTS.add(socket.getLocalPort())) {
+                return socket;
+            }
+            socket.close();
+            if (attempt % BIND_ATTEMPTS == 0) {
+                // Most ports have been used, and nearly all of them long ago.
+                USED_PORTS.clear();
+            }
+        }
     }
 
     /** Opens a proxy. The supplier is called for each new connection. */

@@ -11,6 +11,7 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
@@ -105,6 +106,17 @@ class LinkTest {
                     .isNegative();
             LockSupport.parkNanos(1_000_000);
         }
+    }
+
+    @Test
+    void portOfAClosedLinkIsNotUsedAgainSoon() {
+        List<Integer> ports = new ArrayList<>();
+        for (int i = 0; i < 500; i++) {
+            try (Link closed = Link.to(() -> new InetSocketAddress(InetAddress.getLoopbackAddress(), 1))) {
+                ports.add(closed.address().getPort());
+            }
+        }
+        assertThat(ports).doesNotHaveDuplicates();
     }
 
     @Test
