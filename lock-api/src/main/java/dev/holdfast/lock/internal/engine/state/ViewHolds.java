@@ -192,8 +192,7 @@ public final class ViewHolds implements MaintenanceLoop.Job {
     public long run(long now) {
         if (now - nextCheckAt >= 0) {
             for (Holder holder : holders.values().stream().flatMap(List::stream).toList()) {
-                // The thread may have unlocked since the list was copied. Test that second, when it can no longer
-                // change.
+                // The thread may have unlocked since the list was copied. Once it has ended, it can no longer unlock.
                 if (!holder.thread.isAlive() && !holder.left.isDone()) {
                     log.log(
                             System.Logger.Level.WARNING,

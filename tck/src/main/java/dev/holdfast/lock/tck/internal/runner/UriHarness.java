@@ -139,9 +139,8 @@ public final class UriHarness implements Harness, LeaseChoice.Adjustable {
                 .toList();
         LinkRoute route = LinkRoute.toServers(
                 provider, servers, links -> options.toBuilder().hosts(links));
-        // A client that repeats its request at the next server would escape a fault on its current link. A
-        // session-based
-        // client reconnects instead, and would lose its handshake with each of the other servers.
+        // A client that repeats its request at the next server would escape a fault on its current link.
+        // A session-based client reconnects instead, and would lose its handshake with each of the other servers.
         return timing.reconnect().isZero() ? route.everywhere() : route;
     }
 
