@@ -4,7 +4,7 @@ import dev.holdfast.lock.spi.support.Deadlines;
 import java.time.Duration;
 
 /**
- * What a successful write proves about its session.
+ * What a committed write proves about its session.
  *
  * @param sentAt an instant before the write was sent, at which the session was alive
  * @param leaderContact an instant at or after which the leader restarted the session timeout; see {@link LeaderContact}

@@ -10,7 +10,7 @@ import java.util.Deque;
  * Tracks a lower bound for the instant at which the leader last restarted this client's session timeout.
  *
  * <p>A write that a follower forwards does not restart the timeout. Followers report their active sessions only in
- * response to the leader's pings, every half tick. A successful write therefore proves only that the leader knows of
+ * response to the leader's pings, every half tick. A committed write therefore proves only that the leader knows of
  * earlier activity:
  *
  * <ul>

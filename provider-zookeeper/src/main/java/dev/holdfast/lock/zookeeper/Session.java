@@ -6,6 +6,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Offload;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -13,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
 import org.apache.zookeeper.KeeperException.Code;
@@ -36,6 +38,8 @@ final class Session {
     /** Delays a retry. It cannot use the lock client's time source, which may be closed by then. */
     private static final Executor AFTER_A_SECOND = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS);
 
+    private record Held(String path, long number, AcquireAttempt attempt) {}
+
     private final ZooKeeper handle;
     private final long id;
     private final SessionWatches watches;
@@ -43,7 +47,8 @@ final class Session {
     private final LeaderContact leaderContact;
     private final TimeSource time;
     private final Set<String> nodes = ConcurrentHashMap.newKeySet();
-    private final Map<String, AcquireAttempt> holds = new ConcurrentHashMap<>();
+    private final Map<String, Held> holds = new ConcurrentHashMap<>();
+    private final AtomicLong grants = new AtomicLong();
     private final Set<Runnable> endListeners = ConcurrentHashMap.newKeySet();
     private volatile @Nullable Confirmation lastWrite;
     private volatile boolean ended;
@@ -91,7 +96,7 @@ final class Session {
         return ended;
     }
 
-    /** Returns what a write that is sent after this call proves if it succeeds. */
+    /** Returns what a write that is sent after this call proves if the leader commits it. */
     Confirmation beforeWrite() {
         return leaderContact.beforeWrite(time.nanoTime(), timeout());
     }
@@ -99,14 +104,14 @@ final class Session {
     /** Records a write that the leader has committed for this session. */
     void writeSucceeded(Confirmation write) {
         leaderContact.requestCompleted(write.sentAt(), time.nanoTime(), timeout());
-        // A race can only replace the value with an earlier successful write, which is safe.
+        // A race can only replace the value with an earlier committed write, which is safe.
         Confirmation last = lastWrite;
         if (last == null || write.sentAt() - last.sentAt() > 0) {
             lastWrite = write;
         }
     }
 
-    /** Returns the most recent successful write, or null if there was none. */
+    /** Returns the most recent committed write, or null if there was none. */
     @Nullable
     Confirmation lastWrite() {
         return lastWrite;
@@ -128,7 +133,7 @@ final class Session {
 
     /** Records that a znode holds its lock, so that the attempt is notified when the session ends. */
     void addHold(String path, AcquireAttempt attempt) {
-        holds.put(path, attempt);
+        holds.put(path, new Held(path, grants.incrementAndGet(), attempt));
         if (ended) {
             attempt.lost(LeaseLoss.Cause.SESSION_ENDED, ENDED);
         }
@@ -168,8 +173,15 @@ final class Session {
         });
     }
 
+    /**
+     * Returns the held znodes, oldest first. A release fails the renewal's transaction that has its znode, so this order
+     * keeps short holds out of the transactions of long ones.
+     */
     List<String> heldPaths() {
-        return List.copyOf(holds.keySet());
+        return holds.values().stream()
+                .sorted(Comparator.comparingLong(Held::number))
+                .map(Held::path)
+                .toList();
     }
 
     boolean isHeld(String path) {
@@ -197,7 +209,7 @@ final class Session {
 
     /** Reports every lock that is held through this session as lost. */
     void loseHolds(LeaseLoss.Cause cause, String detail) {
-        holds.values().forEach(attempt -> attempt.lost(cause, detail));
+        holds.values().forEach(held -> held.attempt().lost(cause, detail));
     }
 
     CompletableFuture<Response<List<String>>> children(String path) {

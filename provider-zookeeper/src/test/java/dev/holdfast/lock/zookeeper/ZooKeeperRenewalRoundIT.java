@@ -54,6 +54,8 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
     /** The instants at which transactions of checks were sent. */
     private final List<Long> checks = new CopyOnWriteArrayList<>();
 
+    private final List<String> reads = new CopyOnWriteArrayList<>();
+
     private volatile Callable<?> beforeCheck = () -> null;
     private volatile Callable<?> afterCheck = () -> null;
     private volatile boolean readsFail;
@@ -80,6 +82,7 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
 
         @Override
         public void exists(String path, boolean watch, AsyncCallback.StatCallback callback, Object context) {
+            reads.add(path);
             if (readsFail) {
                 callback.processResult(Code.CONNECTIONLOSS.intValue(), path, context, null);
             } else {
@@ -145,6 +148,31 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
         assertThat(state)
                 .isInstanceOfSatisfying(
                         HoldState.Lost.class, lost -> assertThat(lost.cause()).isEqualTo(LeaseLoss.Cause.REVOKED));
+    }
+
+    /** A transaction has up to 1,000 checks. */
+    @Tag("full")
+    @Test
+    void youngLocksDoNotCauseReadsOfOldOnes() throws Exception {
+        connect();
+        Hold oldest = acquire("old");
+        for (int i = 1; i < 1000; i++) {
+            acquire("old" + i);
+        }
+        List<Hold> young = new ArrayList<>();
+        for (int i = 0; i < 50; i++) {
+            young.add(acquire("young" + i));
+        }
+        for (Hold hold : young) {
+            revoke(hold);
+        }
+        reads.clear();
+
+        renew(deadline(), oldest);
+
+        assertThat(reads)
+                .containsExactlyInAnyOrderElementsOf(
+                        young.stream().map(this::path).toList());
     }
 
     @Test
