@@ -15,6 +15,7 @@ import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.JdbcPool;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.SqlServers;
+import dev.holdfast.lock.testing.Wait;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -166,7 +167,7 @@ class FencePoolsIT {
                 assertThat(admin.queryForList("SELECT id FROM sales", Integer.class))
                         .containsExactlyInAnyOrder(1, 3);
                 assertThat(admin.queryForList("SELECT * FROM holdfast_fence")).isEmpty();
-                assertThat(pool.borrowed().getAsInt()).isZero();
+                Wait.until("all connections are returned", () -> pool.borrowed().getAsInt() == 0);
                 pool.assertConnectionsWork();
             }
         }
@@ -195,7 +196,7 @@ class FencePoolsIT {
                             }))
                             .isInstanceOf(LeaseLostException.class);
                 }
-                assertThat(pool.borrowed().getAsInt()).isZero();
+                Wait.until("all connections are returned", () -> pool.borrowed().getAsInt() == 0);
                 try (Connection one = pool.source().getConnection();
                         Connection other = pool.source().getConnection()) {
                     insert(one, 4);

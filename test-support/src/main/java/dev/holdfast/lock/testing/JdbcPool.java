@@ -7,6 +7,12 @@ import com.alibaba.druid.pool.vendor.MySqlExceptionSorter;
 import com.mchange.v2.c3p0.ComboPooledDataSource;
 import com.p6spy.engine.spy.P6DataSource;
 import com.zaxxer.hikari.HikariDataSource;
+import io.agroal.api.AgroalDataSource;
+import io.agroal.api.configuration.supplier.AgroalDataSourceConfigurationSupplier;
+import io.agroal.api.exceptionsorter.MySQLExceptionSorter;
+import io.agroal.api.exceptionsorter.PostgreSQLExceptionSorter;
+import io.agroal.api.security.NamePrincipal;
+import io.agroal.api.security.SimplePassword;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -19,7 +25,7 @@ import java.util.function.IntSupplier;
 import javax.sql.DataSource;
 import org.apache.commons.dbcp2.BasicDataSource;
 
-/** The connection pools that applications use, with their default settings. A module must declare all six libraries. */
+/** The connection pools that applications use, with their default settings. A module must declare all seven libraries. */
 public enum JdbcPool {
     HIKARI,
     DRUID,
@@ -31,7 +37,9 @@ public enum JdbcPool {
     DBCP2,
     /** c3p0 never takes back a connection whose proxy was aborted. */
     C3P0,
-    C3P0_IN_P6SPY;
+    C3P0_IN_P6SPY,
+    /** Quarkus's pool, with the exception sorter that Quarkus sets. Its wrapper counts as closed once the driver's is. */
+    AGROAL;
 
     /**
      * An open pool.
@@ -104,6 +112,19 @@ public enum JdbcPool {
                 yield new Open(pool, () -> borrowed(pool), pool::close);
             }
             case C3P0_IN_P6SPY -> inP6Spy(C3P0.open(url, user, password));
+            case AGROAL -> {
+                AgroalDataSource pool = AgroalDataSource.from(new AgroalDataSourceConfigurationSupplier()
+                        .metricsEnabled()
+                        .connectionPoolConfiguration(settings -> settings.maxSize(50)
+                                .exceptionSorter(
+                                        url.startsWith("jdbc:postgresql:")
+                                                ? new PostgreSQLExceptionSorter()
+                                                : new MySQLExceptionSorter())
+                                .connectionFactoryConfiguration(login -> login.jdbcUrl(url)
+                                        .principal(new NamePrincipal(user))
+                                        .credential(new SimplePassword(password)))));
+                yield new Open(pool, () -> (int) pool.getMetrics().activeCount(), pool::close);
+            }
         };
     }
 

@@ -29,12 +29,10 @@ public final class DriverObjects {
         return find(pooled, STATEMENTS, type);
     }
 
-    /** Returns the driver's connection, or the wrapper if that is closed or cannot be unwrapped. */
+    /** Returns the driver's connection, or the wrapper if that cannot be unwrapped. */
     static Connection unwrap(Connection pooled) {
         try {
-            Connection driver = find(pooled, CONNECTIONS, Connection.class);
-            // Druid unwraps a closed wrapper too, although another borrower may have the connection by then.
-            return pooled.isClosed() ? pooled : driver;
+            return find(pooled, CONNECTIONS, Connection.class);
         } catch (SQLException | RuntimeException e) {
             return pooled;
         }

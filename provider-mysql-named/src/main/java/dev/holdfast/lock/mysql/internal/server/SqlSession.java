@@ -28,8 +28,12 @@ public interface SqlSession {
     /** Closes a connection immediately, even during a request. */
     static void abort(Connection connection) {
         try {
-            // c3p0 never takes back a connection whose wrapper was aborted.
-            DriverObjects.unwrap(connection).abort(Runnable::run);
+            // c3p0 and Agroal never take back a connection whose wrapper was aborted.
+            Connection driver = DriverObjects.unwrap(connection);
+            // Druid unwraps a closed wrapper too, although another borrower may have the connection by then.
+            if (!connection.isClosed()) {
+                driver.abort(Runnable::run);
+            }
             // HikariCP evicts a connection only after a connection error. MariaDB's driver throws one here, but reports
             // a syntax error when the pool resets the network timeout in close().
             connection.prepareStatement("SELECT 1").close();
