@@ -172,7 +172,7 @@ final class RunCommand implements Callable<Integer> {
         this.err = err;
     }
 
-    /** Returns whether the arguments name a program. It takes the URI's place if a script's URI variable is empty. */
+    /** Returns whether the arguments name a program. If a script's URI variable is empty, the program is parsed as the URI. */
     boolean hasProgram() {
         return !command.isEmpty() || !(uri.isEmpty() || uri.equals("-") || uri.contains(":"));
     }

@@ -141,7 +141,8 @@ public final class UriHarness implements Harness, LeaseChoice.Adjustable {
                 provider, servers, links -> options.toBuilder().hosts(links));
         // A client that repeats its request at the next server would escape a fault on its current link.
         // A session-based client reconnects instead, and would lose its handshake with each of the other servers.
-        return timing.reconnect().isZero() ? route.everywhere() : route;
+        boolean sessionBased = !timing.reconnect().isZero();
+        return sessionBased ? route : route.everywhere();
     }
 
     /** Opts in to the checks of this revision of the specification. */
