@@ -91,7 +91,9 @@ public final class Holdfast {
         for (ParseResult command = parsed; command != null; command = command.subcommand()) {
             helpRequested |= command.isUsageHelpRequested() || command.isVersionHelpRequested();
             // Otherwise "run ... df -h" would print the help, run nothing and report success.
-            if (helpRequested && command.commandSpec().userObject() instanceof RunCommand run && run.hasProgram()) {
+            if (helpRequested
+                    && command.commandSpec().userObject() instanceof RunCommand run
+                    && run.hasUnseparatedProgram(parsed.originalArgs())) {
                 throw new ParameterException(
                         command.commandSpec().commandLine(),
                         "-h, --help, -V and --version cannot be combined with a program. "

@@ -172,9 +172,12 @@ final class RunCommand implements Callable<Integer> {
         this.err = err;
     }
 
-    /** Returns whether the arguments name a program. If a script's URI variable is empty, the program is parsed as the URI. */
-    boolean hasProgram() {
-        return !command.isEmpty() || !(uri.isEmpty() || uri.equals("-") || uri.contains(":"));
+    /** Returns whether a program begins before any {@code --}, so that its options were parsed as this command's. */
+    boolean hasUnseparatedProgram(List<String> arguments) {
+        // If a script's URI variable is empty, the program is parsed as the URI.
+        boolean uriIsProgram = !(uri.isEmpty() || uri.equals("-") || uri.contains(":"));
+        int separated = arguments.contains("--") ? arguments.size() - arguments.indexOf("--") - 1 : 0;
+        return command.size() + (uriIsProgram ? 1 : 0) > separated;
     }
 
     @Override

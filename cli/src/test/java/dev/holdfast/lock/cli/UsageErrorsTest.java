@@ -161,7 +161,8 @@ class UsageErrorsTest {
                 "run --name n memory: ssh -V",
                 "run --name n memory: pg_dump -h db",
                 "run --name n memory: pg_dump --version",
-                "run --name n memory: --help -- true",
+                "run --name n memory: df -h -- /",
+                "run --name n df -h -- /",
                 "run --name n df -h",
                 "-V run --name n memory: true"
             })
@@ -173,8 +174,15 @@ class UsageErrorsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"run -h", "run --name n -h", "run --name n memory: -h", "run --name n - -h"})
-    void helpWithoutAProgramIsShown(String command) {
+    @ValueSource(
+            strings = {
+                "run -h",
+                "run --name n -h",
+                "run --name n memory: -h",
+                "run --name n - -h",
+                "run --name n memory: --help -- true"
+            })
+    void helpThatCannotBeAProgramsOptionIsShown(String command) {
         ChildJvm.Result result = ChildJvm.inThisJvm(command.split(" "));
         assertThat(result.exit()).isZero();
         assertThat(result.out()).startsWith("Usage: holdfast run");
