@@ -221,11 +221,10 @@ final class RunCommand implements Callable<Integer> {
 
     private LockRequest asReader(LockRequest request, Duration minimumHold) {
         if (permits != null) {
-            throw new IllegalArgumentException("--shared admits any number of readers; remove either it or --permits");
+            throw new IllegalArgumentException("--shared admits any number of readers; remove --permits");
         }
         if (!minimumHold.isZero()) {
-            throw new IllegalArgumentException(
-                    "--hold-at-least would not keep other readers out; remove either it or --shared");
+            throw new IllegalArgumentException("--hold-at-least would not keep other readers out; remove --shared");
         }
         return request.shared();
     }

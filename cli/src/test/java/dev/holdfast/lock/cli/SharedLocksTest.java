@@ -22,7 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 
 /** {@code run}, {@code list} and {@code release} on a lock that readers hold. */
@@ -113,11 +113,11 @@ class SharedLocksTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"--permits=1", "--permits=2", "--hold-at-least=1s"})
-    void contradictoryFlagsAreAUsageError(String flag) {
+    @CsvSource({"--permits=1, --permits", "--permits=2, --permits", "--hold-at-least=1s, --shared"})
+    void contradictoryFlagsAreAUsageError(String flag, String toRemove) {
         ChildJvm.Result result = inThisJvm("run", "--name=x", "--shared", flag, uri, "--", "true");
         assertThat(result.exit()).isEqualTo(2);
-        assertThat(result.err()).contains("--shared", flag.substring(0, flag.indexOf('=')), "remove either");
+        assertThat(result.err()).contains("--shared", flag.substring(0, flag.indexOf('=')), "remove " + toRemove);
     }
 
     @Test

@@ -104,6 +104,6 @@ class PermitsTest {
                 .hasMessageContainingAll("permits = 2", "name has 2 values");
         assertThatThrownBy(() -> service.run(service::plain))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContainingAll("permits = 1", "permits = 2");
+                .hasMessageContainingAll("permits = 1", "permits = 2", "another name", "stop the old instances");
     }
 }

@@ -135,12 +135,12 @@ class SharedLockStartupTest {
 
     @Test
     void refusesPermits() {
-        assertRefused(WithPermits.class, "remove either shared or permits");
+        assertRefused(WithPermits.class, "remove permits");
     }
 
     @Test
     void refusesAMinimumHoldTime() {
-        assertRefused(WithMinimumHold.class, "remove either shared or holdAtLeast");
+        assertRefused(WithMinimumHold.class, "other readers out; remove shared");
     }
 
     @Test

@@ -74,6 +74,8 @@ final class RedisGuarantees {
             + " the same lock; stop the former server, and then reopen the client";
 
     private static final String DATA_LOSS = "a crash can lose locks and tokens";
+    private static final String MOVE_FOR_CORRECTNESS =
+            "for correctness, stop all clients and then move the locks to one server without replicas";
 
     private final RedisProbe probe;
     private final RedisSettings settings;
@@ -243,14 +245,13 @@ final class RedisGuarantees {
     private void evaluateAutomaticFailover(RedisTopology topology) {
         claims.impossible();
         if (topology == RedisTopology.SINGLE) {
-            notDurable(
-                    "hash-tags is true: a sharding proxy can move or replace a shard unnoticed, after which two"
-                            + " clients can hold one lock; for correctness use one server without replicas, or another backend");
+            notDurable("hash-tags is true: a sharding proxy can move or replace a shard unnoticed, after which two"
+                    + " clients can hold one lock; " + MOVE_FOR_CORRECTNESS);
             return;
         }
         notDurable((topology == RedisTopology.CLUSTER ? "a Redis Cluster promotes" : "Sentinels promote")
-                + " replicas, and replication is asynchronous: after a failover, two clients can hold one lock; for"
-                + " correctness use a server without replicas, or another backend");
+                + " replicas, and replication is asynchronous: after a failover, two clients can hold one lock; "
+                + MOVE_FOR_CORRECTNESS);
     }
 
     private void evaluateTokens() {

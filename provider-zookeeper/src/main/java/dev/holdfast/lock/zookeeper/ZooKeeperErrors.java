@@ -68,7 +68,7 @@ final class ZooKeeperErrors {
                         + PathBudget.limit(juteMaxBuffer)
                         + " bytes. A session that outgrows jute.maxbuffer (assumed " + juteMaxBuffer
                         + ", from the option jute-maxbuffer) stops the servers when it ends."
-                        + " Spread the locks over several clients",
+                        + " Spread the locks over several clients that share no session",
                 null);
     }
 

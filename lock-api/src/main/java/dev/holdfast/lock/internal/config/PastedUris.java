@@ -106,9 +106,9 @@ final class PastedUris {
         };
         String encoded =
                 URLEncoder.encode(Character.toString(c), StandardCharsets.UTF_8).replace("+", "%20");
-        return ("the path contains %s (U+%04X), which would select different locks; remove it%s, or percent-encode it"
-                        + " as %s to keep the path that running clients with this URI use")
-                .formatted(name, c, removal, encoded);
+        return ("the path contains %s (U+%04X), which would select different locks; if running clients use this"
+                        + " URI, percent-encode it as %s, and otherwise remove it%s")
+                .formatted(name, c, encoded, removal);
     }
 
     /**

@@ -47,8 +47,7 @@ public final class RedisErrors {
             "MISCONF", "; the server cannot write to its disk",
             "OOM", "; the server has reached its maxmemory",
             "MOVED", CLUSTER,
-            "CROSSSLOT",
-                    "; the database is sharded: set hash-tags=true on all clients, or use redis-cluster:// for a Cluster",
+            "CROSSSLOT", "; the database is sharded: set hash-tags=true on all clients",
             "ASK", CLUSTER);
 
     private RedisErrors() {}

@@ -30,8 +30,8 @@ final class BootVersionCheck implements ApplicationContextInitializer<Configurab
         if (OptionalLibraries.TRANSACTIONS && !OptionalLibraries.TRANSACTION_LISTENERS) {
             LOG.log(
                     System.Logger.Level.WARNING,
-                    "On " + boot + ", the transaction of a @DistributedLock method commits even after a lost lease."
-                            + " Upgrade to Spring Boot 3.2 or newer, or end each such transaction with"
+                    "On " + boot + ", unlike on 3.2 or newer, the transaction of a @DistributedLock method"
+                            + " commits even after a lost lease. End each such transaction with"
                             + " CurrentLock.lease().ensureHeld()");
         }
     }

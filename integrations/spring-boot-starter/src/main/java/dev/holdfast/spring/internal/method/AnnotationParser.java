@@ -64,7 +64,7 @@ final class AnnotationParser {
                         .orElse(Duration.ZERO));
         Assert.isTrue(
                 retry.isZero() || wait.isZero(),
-                "retryFor is for calls that do not wait; remove it, or set skipIfBusy = true without waitUpTo");
+                "retryFor is for calls that do not wait; remove it, because waitUpTo also retries");
         Assert.isTrue(
                 retry.isZero() || permits == 1, "retryFor does not support permits; use waitUpTo, which also retries");
         MethodSettings settings = new MethodSettings(
@@ -99,11 +99,8 @@ final class AnnotationParser {
                     minimum.isEmpty() || maximum.isEmpty() || minimum.get().compareTo(maximum.get()) <= 0,
                     "holdAtLeast is longer than maxHold; shorten the first or raise the second");
             if (annotation.shared()) {
-                Assert.isTrue(
-                        permits == 1, "shared = true admits any number of readers; remove either shared or permits");
-                Assert.isTrue(
-                        minimum.isEmpty(),
-                        "holdAtLeast would not keep other readers out; remove either shared or holdAtLeast");
+                Assert.isTrue(permits == 1, "shared = true admits any number of readers; remove permits");
+                Assert.isTrue(minimum.isEmpty(), "holdAtLeast would not keep other readers out; remove shared");
             }
             List<Optional<Duration>> durations = List.of(lease, minimum, maximum);
             for (String written : annotation.name()) {
@@ -125,7 +122,7 @@ final class AnnotationParser {
                         + " to a blocking method of another bean");
         Assert.isTrue(
                 settings.permits() == 1 && !settings.hasSharedLock(),
-                "fenced = true admits one holder at a time; remove either fenced, or shared and permits");
+                "fenced = true admits one holder at a time; remove shared and permits");
         Assert.isTrue(OptionalLibraries.JDBC, "fenced = true needs JDBC or JPA transactions; add spring-jdbc");
         Assert.isTrue(
                 OptionalLibraries.TRANSACTION_LISTENERS,

@@ -82,9 +82,9 @@ public final class LockedMethod {
     /** Refuses a call that would reenter a lock with another number of permits, and so could wait for its caller. */
     public void requireSamePermits(LockRequest request, int held) {
         if (permits() != held) {
-            throw new IllegalArgumentException(
-                    describe(method) + " has permits = " + permits() + ", but its caller holds " + request.name()
-                            + " with permits = " + held + "; use the same value, or another name");
+            throw new IllegalArgumentException(describe(method) + " has permits = " + permits()
+                    + ", but its caller holds " + request.name() + " with permits = " + held
+                    + "; give this method's lock another name" + MethodLog.RENAMING);
         }
     }
 

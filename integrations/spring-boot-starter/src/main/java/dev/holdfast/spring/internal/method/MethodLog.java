@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Logs the messages about one annotated method, and limits how often each one appears. */
 public final class MethodLog {
-    private static final String RENAMING =
+    static final String RENAMING =
             ". Another name is another lock, so stop the old instances before you deploy that change";
 
     private final String method;

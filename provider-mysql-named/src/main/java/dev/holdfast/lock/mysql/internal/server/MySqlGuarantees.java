@@ -139,7 +139,7 @@ public final class MySqlGuarantees {
         }
         if (!settings.assumes(Assumption.ONE_WRITER)) {
             String remedy = MySqlProbe.isGalera(probe.variables()) && !settings.usesLeaseTable()
-                    ? "set lease-table=true on all clients, or connect to a single primary"
+                    ? "stop all clients, and then start them with lease-table=true"
                     : "connect to a single primary";
             otherWriters(probe, settings).ifPresent(cause -> problems.add(cause + local + remedy + ONE_WRITER_REMEDY));
         }

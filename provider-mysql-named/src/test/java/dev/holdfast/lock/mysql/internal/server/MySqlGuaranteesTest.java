@@ -295,7 +295,7 @@ class MySqlGuaranteesTest {
         assertThat(MySqlGuarantees.problems(galera, settings("")))
                 .singleElement()
                 .asString()
-                .contains("lease-table=true");
+                .containsSubsequence("stop all clients", "lease-table=true");
         assertThat(MySqlGuarantees.problems(probe("wsrep_on", "OFF", "wsrep_provider", "libgalera_smm.so"), table))
                 .hasSize(1);
         MySqlProbe group = probe("group_replication_group_name", "a", "group_replication_single_primary_mode", "OFF");

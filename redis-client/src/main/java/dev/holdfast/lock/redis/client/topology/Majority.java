@@ -30,8 +30,9 @@ final class Majority {
     static BackendException missing(Stream<InetSocketAddress> servers, String deployments) {
         return RedisErrors.notSent(
                 servers.map(LockOptions::show).sorted().collect(Collectors.joining(",")),
-                "these servers belong to different " + deployments + ", which would grant the same lock twice; list the"
-                        + " addresses of only one",
+                "these servers belong to different " + deployments
+                        + ", which would grant the same lock twice; list only"
+                        + " the addresses of the one that the other clients use",
                 null);
     }
 }
