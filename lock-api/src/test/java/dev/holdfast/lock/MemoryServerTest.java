@@ -240,4 +240,27 @@ class MemoryServerTest extends VirtualTimeTestBase {
             assertThat(since(freedAt)).isZero();
         });
     }
+
+    /** The first entry gets the lock when the reader expires. The others expire during that lease (rule W13). */
+    @Test
+    void waitersThatClosedDuringAnOutageAddOneLeaseToADeadHolders() throws Exception {
+        timed(() -> {
+            List<LockClient> clients = List.of(plain(link), plain(link), plain(link));
+            long grantedAt = time.nanoTime();
+            join(clients.get(0).acquireAsync(X.shared().fixedLease(s(5))));
+            for (LockClient client : clients) {
+                var unused = start(() -> client.acquire(X.lease(s(6)).waitForever()));
+            }
+            time.sleep(ms(100));
+            link.cut();
+            clients.forEach(LockClient::close);
+            link.mend();
+
+            try (LockClient survivor = other()) {
+                assertThat(survivor.call(X.waitForever(), Lease::token)).isEqualTo(3L);
+            }
+            assertThat(since(grantedAt)).isEqualTo(s(5 + 6));
+            assertThat(server.size()).isZero();
+        });
+    }
 }

@@ -339,6 +339,11 @@ class NemesisTest extends VirtualTimeTestBase {
                             .isEqualTo(0);
                 }
             }
+            if (participants.stream().anyMatch(participant -> participant.closedAt >= 0)) {
+                // A closed client no longer removes a queue entry that it could not reach. The entry lasts for one
+                // lease, and a grant at its end lasts for another (rule W13).
+                time.sleep(Duration.ofNanos(LONGEST_LEASE));
+            }
             if (server.size() != 0) {
                 violation("stored in the end: " + server.size());
             }
