@@ -133,7 +133,7 @@ public interface NemesisChecks {
                     growth.isEmpty(),
                     "with one idle client left, there are %s; live threads: %s",
                     growth,
-                    JvmResources.clientThreadNames());
+                    JvmResources.lastingThreadNames());
         });
     }
 

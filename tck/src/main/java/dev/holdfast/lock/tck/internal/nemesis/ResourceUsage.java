@@ -13,7 +13,7 @@ import java.util.function.ToLongFunction;
  * The resources in use while no lock operation is running. A value that cannot be measured is zero.
  *
  * @param heap bytes in use after a garbage collection
- * @param threads client threads
+ * @param threads client threads, except the idle ones of cached pools
  * @param connections connections of the remaining client
  * @param entries lock entries on the servers
  */
@@ -56,7 +56,7 @@ public record ResourceUsage(long heap, long threads, long connections, long entr
     private static ResourceUsage now(CheckContext ctx, TestClient idle) throws Exception {
         return new ResourceUsage(
                 JvmResources.usedHeap(),
-                ctx.clock().isVirtual() ? 0 : JvmResources.clientThreadNames().size(),
+                ctx.clock().isVirtual() ? 0 : JvmResources.lastingThreadNames().size(),
                 zeroIfMissing(() -> idle.route().connections()),
                 zeroIfMissing(ctx.servers()::countEntries));
     }
