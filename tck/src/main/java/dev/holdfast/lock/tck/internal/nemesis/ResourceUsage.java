@@ -13,7 +13,7 @@ import java.util.function.ToLongFunction;
  * The resources in use while no lock operation is running. A value that cannot be measured is zero.
  *
  * @param heap bytes in use after a garbage collection
- * @param threads client threads, except the idle ones of cached pools
+ * @param threads client threads, except the engine's idle workers
  * @param connections connections of the remaining client
  * @param entries lock entries on the servers
  */
