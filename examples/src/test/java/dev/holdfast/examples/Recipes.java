@@ -16,7 +16,7 @@ record Recipes(Path folder) {
     static final String CLASS_PATH = System.getProperty("java.class.path");
 
     static String sample(String page, String marker) {
-        return Markdown.blocks(Markdown.ROOT.resolve("docs/" + page + ".md")).stream()
+        return Markdown.blocks(Markdown.ROOT.resolve("docs/" + page)).stream()
                 .map(Markdown.Block::text)
                 .filter(text -> text.contains(marker))
                 .findFirst()

@@ -64,18 +64,18 @@ class RecipesTest {
 
     @Test
     void firstProgramPrintsTheDocumentedOutput() throws Exception {
-        recipes.compile("FirstLock", sample("getting-started", "class FirstLock"))
+        recipes.compile("FirstLock", sample("getting-started.md", "class FirstLock"))
                 .close();
         String out = Jvm.java("-cp", folder + File.pathSeparator + CLASS_PATH, "example.FirstLock")
                 .with(List.of("memory:"))
                 .run();
-        assertThat(out.replace("\r", "")).contains(sample("getting-started", "Holding nightly-report"));
+        assertThat(out.replace("\r", "")).contains(sample("getting-started.md", "Holding nightly-report"));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"busy", "leaseLost"})
     void applicationTestPasses(String method) throws Exception {
-        try (URLClassLoader loader = recipes.compile("ImportTest", sample("testing", "class ImportTest"))) {
+        try (URLClassLoader loader = recipes.compile("ImportTest", sample("testing.md", "class ImportTest"))) {
             Class<?> type = loader.loadClass("example.ImportTest");
             Object test = type.getConstructor().newInstance();
             try {
@@ -111,7 +111,7 @@ class RecipesTest {
         LockRequest nightly = LockRequest.of("nightly");
         try (Lease stuck = first.acquire(nightly)) {
             assertThat(second.tryAcquire(nightly)).isEmpty();
-            recipes.run(sample("operations", "locks.inspect"), () -> 0, second);
+            recipes.run(sample("operations.md", "locks.inspect"), () -> 0, second);
             try (Lease next = second.tryAcquire(nightly).orElseThrow()) {
                 assertThat(next.token()).isGreaterThan(stuck.token());
             }
@@ -126,7 +126,7 @@ class RecipesTest {
             runs.incrementAndGet();
             return second.revoke(held.name(), held.holder().orElseThrow().id());
         };
-        assertThat(recipes.run(sample("operations", "retryLater"), loseTheLock, first))
+        assertThat(recipes.run(sample("operations.md", "retryLater"), loseTheLock, first))
                 .isZero();
         assertThat(runs).hasValue(1);
     }
@@ -135,7 +135,7 @@ class RecipesTest {
     void busyLockIsRetried() throws Exception {
         AtomicInteger runs = new AtomicInteger();
         try (Lease busy = second.acquire(LockRequest.of("nightly-report"))) {
-            assertThat(recipes.run(sample("operations", "retryLater"), runs::incrementAndGet, first))
+            assertThat(recipes.run(sample("operations.md", "retryLater"), runs::incrementAndGet, first))
                     .isOne();
         }
         assertThat(runs).hasValue(0);
@@ -240,18 +240,18 @@ class RecipesTest {
 
     /** Returns the recipe, and one tick of a scheduler, which accepts no checked exception. */
     private static String scheduledJob() {
-        return sample("patterns", "hourly-report") + "((Runnable) job).run();";
+        return sample("patterns.md", "hourly-report") + "((Runnable) job).run();";
     }
 
     /** Creates a database with the recipe's table, and returns the recipe with the variables that it uses. */
     private static String workOnce() {
         String url = "jdbc:h2:mem:" + UUID.randomUUID() + ";DB_CLOSE_DELAY=-1";
-        new JdbcTemplate(new DriverManagerDataSource(url)).execute(sample("patterns", "CREATE TABLE finished_work"));
+        new JdbcTemplate(new DriverManagerDataSource(url)).execute(sample("patterns.md", "CREATE TABLE finished_work"));
         return """
                 var database = new org.springframework.jdbc.datasource.DriverManagerDataSource("%s");
                 var jdbc = new org.springframework.jdbc.core.JdbcTemplate(database);
                 var transactions = new org.springframework.transaction.support.TransactionTemplate(
                         new org.springframework.jdbc.support.JdbcTransactionManager(database));
-                """.formatted(url) + sample("patterns", "INSERT INTO finished_work");
+                """.formatted(url) + sample("patterns.md", "INSERT INTO finished_work");
     }
 }

@@ -18,7 +18,7 @@ class RetryRecipeIT {
     @Test
     void callIsRetriedWhileTheServerIsReadOnly(@TempDir Path folder) throws Exception {
         Recipes recipes = new Recipes(folder);
-        String sample = Recipes.sample("operations", "retryLater");
+        String sample = Recipes.sample("operations.md", "retryLater");
         AtomicInteger runs = new AtomicInteger();
         try (Servers redis = Servers.redis(1)) {
             InetSocketAddress address = redis.nodes().get(0).published();
