@@ -340,7 +340,7 @@ class NemesisTest extends VirtualTimeTestBase {
                 }
             }
             if (participants.stream().anyMatch(participant -> participant.closedAt >= 0)) {
-                // A closed client no longer removes a queue entry that it could not reach. The entry lasts for one
+                // A closed client cannot remove a queue entry that it could not reach. The entry lasts for one
                 // lease, and a grant at its end lasts for another (rule W13).
                 time.sleep(Duration.ofNanos(LONGEST_LEASE));
             }
