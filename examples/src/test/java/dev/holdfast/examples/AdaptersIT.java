@@ -59,7 +59,7 @@ class AdaptersIT {
     }
 
     private static String verify(String name, LockAdapter.Connector connector) throws InterruptedException {
-        return AdapterTck.verify(name, REDIS.address(), connector);
+        return AdapterTck.of(name, REDIS.address(), connector).verify();
     }
 
     @Test
@@ -240,7 +240,6 @@ class AdaptersIT {
         }
     }
 
-    /** An adapter for the second release only ever got leases from a second to a minute. */
     @Tag("full")
     @Test
     void lockThatRejectsUnusualLeasesPasses() throws Exception {

@@ -75,7 +75,8 @@ class PostgresAdaptersIT {
 
     @Test
     void leaseTableWithTransactionsPasses() throws Exception {
-        assertThat(AdapterTck.verify("lease-table-tx", POSTGRES.address(), LeaseTableAdapter.Transactional::new))
+        assertThat(AdapterTck.of("lease-table-tx", POSTGRES.address(), LeaseTableAdapter.Transactional::new)
+                        .verify())
                 .contains("Mutual exclusion:    passed", "Token monotonicity:  passed");
     }
 
@@ -83,7 +84,8 @@ class PostgresAdaptersIT {
     @Test
     void leaseTableWithASocketTimeoutPasses() throws Exception {
         System.setProperty(ONLY, "G8_acquireRacesWithExpiry,G8_releaseRacesWithExpiry");
-        assertThat(AdapterTck.verify("socket-timeout", POSTGRES.address(), Reconnecting::new))
+        assertThat(AdapterTck.of("socket-timeout", POSTGRES.address(), Reconnecting::new)
+                        .verify())
                 .contains("2 checks passed");
     }
 
@@ -93,17 +95,18 @@ class PostgresAdaptersIT {
         System.setProperty(ONLY, check);
         Map<String, LockAdapter> firstHolders = new ConcurrentHashMap<>();
         AtomicBoolean failed = new AtomicBoolean();
-        String verdict = AdapterTck.verify("failed-call", POSTGRES.address(), server -> new LeaseTableAdapter(server) {
-            @Override
-            public boolean tryLock(String name, String owner, Duration lease) throws SQLException {
-                boolean granted = super.tryLock(name, owner, lease);
-                boolean successor = granted && !equals(firstHolders.computeIfAbsent(name, unused -> this));
-                if (successor && lease.toSeconds() >= 30 && !failed.getAndSet(true)) {
-                    throw new SQLException("the response timed out");
-                }
-                return granted;
-            }
-        });
+        String verdict = AdapterTck.of("failed-call", POSTGRES.address(), server -> new LeaseTableAdapter(server) {
+                    @Override
+                    public boolean tryLock(String name, String owner, Duration lease) throws SQLException {
+                        boolean granted = super.tryLock(name, owner, lease);
+                        boolean successor = granted && !equals(firstHolders.computeIfAbsent(name, unused -> this));
+                        if (successor && lease.toSeconds() >= 30 && !failed.getAndSet(true)) {
+                            throw new SQLException("the response timed out");
+                        }
+                        return granted;
+                    }
+                })
+                .verify();
         assertThat(failed).as("a call has failed").isTrue();
         assertThat(verdict).contains("1 check passed");
     }
@@ -151,35 +154,36 @@ class PostgresAdaptersIT {
     @Test
     void decisionBeforeABlockedWriteFails() {
         System.setProperty(ONLY, "G8_acquireRacesWithExpiry");
-        assertThatThrownBy(() -> AdapterTck.verify("snapshot", POSTGRES.address(), server -> {
-                    LeaseTableAdapter table = new LeaseTableAdapter.Transactional(server);
-                    return new LockAdapter() {
-                        @Override
-                        public boolean tryLock(String name, String owner, Duration lease) throws SQLException {
-                            OptionalLong token = table.query(
-                                    "INSERT INTO locks SELECT ?, ?, " + LeaseTableAdapter.EXPIRY
-                                            + ", 1 WHERE NOT EXISTS"
-                                            + " (SELECT FROM locks WHERE name = ? AND expires > clock_timestamp())"
-                                            + " ON CONFLICT (name) DO UPDATE"
-                                            + " SET owner = excluded.owner, expires = excluded.expires RETURNING token",
-                                    name,
-                                    owner,
-                                    lease.toMillis(),
-                                    name);
-                            return token.isPresent();
-                        }
+        assertThatThrownBy(() -> AdapterTck.of("snapshot", POSTGRES.address(), server -> {
+                            LeaseTableAdapter table = new LeaseTableAdapter.Transactional(server);
+                            return new LockAdapter() {
+                                @Override
+                                public boolean tryLock(String name, String owner, Duration lease) throws SQLException {
+                                    OptionalLong token = table.query(
+                                            "INSERT INTO locks SELECT ?, ?, " + LeaseTableAdapter.EXPIRY
+                                                    + ", 1 WHERE NOT EXISTS"
+                                                    + " (SELECT FROM locks WHERE name = ? AND expires > clock_timestamp())"
+                                                    + " ON CONFLICT (name) DO UPDATE"
+                                                    + " SET owner = excluded.owner, expires = excluded.expires RETURNING token",
+                                            name,
+                                            owner,
+                                            lease.toMillis(),
+                                            name);
+                                    return token.isPresent();
+                                }
 
-                        @Override
-                        public void unlock(String name, String owner) throws SQLException {
-                            table.unlock(name, owner);
-                        }
+                                @Override
+                                public void unlock(String name, String owner) throws SQLException {
+                                    table.unlock(name, owner);
+                                }
 
-                        @Override
-                        public void close() throws SQLException {
-                            table.close();
-                        }
-                    };
-                }))
+                                @Override
+                                public void close() throws SQLException {
+                                    table.close();
+                                }
+                            };
+                        })
+                        .verify())
                 .hasMessageContainingAll("Mutual exclusion:    FAILED", "was blocked");
     }
 }

@@ -66,9 +66,11 @@ class SingleNodeAdaptersIT {
         System.setProperty(ONLY, "E3_freeForEveryClientAfterRelease,E4_differentNamesDoNotExclude");
         try (Servers redis = Servers.redis(1)) {
             InetSocketAddress server = redis.nodes().get(0).address();
-            assertThat(AdapterTck.verify("refused-once", server, refusingEach(call -> call == 8)))
+            assertThat(AdapterTck.of("refused-once", server, refusingEach(call -> call == 8))
+                            .verify())
                     .contains("was repeated alone");
-            assertThatThrownBy(() -> AdapterTck.verify("refused", server, refusingEach(call -> call >= 8)))
+            assertThatThrownBy(() -> AdapterTck.of("refused", server, refusingEach(call -> call >= 8))
+                            .verify())
                     .hasMessageContainingAll("the result was busy", "the library's own timeouts");
         }
     }

@@ -32,8 +32,8 @@ class UsualCauseAdaptersIT {
     }
 
     private static AbstractStringAssert<?> assertFailure(String name, LockAdapter.Connector connector) {
-        return assertThatThrownBy(
-                        () -> AdapterTck.verify(name, redis.nodes().get(0).address(), connector))
+        return assertThatThrownBy(() -> AdapterTck.of(name, redis.nodes().get(0).address(), connector)
+                        .verify())
                 .isInstanceOf(AssertionError.class)
                 .message()
                 .containsOnlyOnce("Usual cause");

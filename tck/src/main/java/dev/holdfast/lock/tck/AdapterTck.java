@@ -193,10 +193,4 @@ public final class AdapterTck {
         }
         return verdict;
     }
-
-    /** Tests a lock with a fixed lease; short for {@code of(name, server, connector).verify()}. */
-    public static String verify(String name, InetSocketAddress server, LockAdapter.Connector connector)
-            throws InterruptedException {
-        return of(name, server, connector).verify();
-    }
 }
