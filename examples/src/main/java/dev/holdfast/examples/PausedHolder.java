@@ -46,7 +46,7 @@ public final class PausedHolder {
                 LockClient b = LockProviders.open(uri)) {
             print(out, "without fencing", run(a, b, database, Inventory.unfenced(database)));
             print(out, "WHERE last_token <= ?", run(a, b, database, Inventory.fenced(database)));
-            print(out, "TokenGuard", run(a, b, database, Inventory.guarded(database)));
+            print(out, "JdbcTokenGuard", run(a, b, database, Inventory.guarded(database)));
         }
     }
 

@@ -159,7 +159,7 @@ $$;
 -- row follow if the operation grants, refuses or renews a lease.
 --
 -- A dead writer misses its turn only on a free lock, so it could hold readers back for as long as a group lives. A roll
--- call therefore appends ':called' to the waiter ID of each writer. A live writer of any release then adds its ID to
+-- call therefore appends ':called' to the waiter ID of each writer. A live writer then adds its ID to
 -- the queue again when it polls, and gets its marked place back. The next roll call drops the marks that remain.
 CREATE OR REPLACE FUNCTION holdfast_shared_v1(
     operation text, lock_namespace text, lock_name bytea, owner_id text, millis bigint, argument text)

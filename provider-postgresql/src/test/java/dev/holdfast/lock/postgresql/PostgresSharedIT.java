@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.postgresql.PGConnection;
 import org.postgresql.PGNotification;
 
-/** Tests the rows and the queue of shared locks. Calls of {@code holdfast_apply_v1} stand for writers of any release. */
+/** Tests the rows and the queue of shared locks. Calls of {@code holdfast_apply_v1} stand for writers. */
 class PostgresSharedIT extends SchemaPerTest {
     private static final Duration LEASE = Duration.ofMinutes(5);
     private static final String ROWS = "SELECT count(*) FROM holdfast_locks";

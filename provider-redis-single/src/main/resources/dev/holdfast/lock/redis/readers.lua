@@ -1,5 +1,5 @@
 -- Functions for the readers that share the lock KEYS[1]. Together they form a group, which looks like one holder to the
--- exclusive scripts of every release. The last key of the script is the group's reader list.
+-- exclusive scripts. The last key of the script is the group's reader list.
 --
 --   lock         "<group ID>:<token>", then the queue; the group ID is "shared.<token>", with the first reader's token
 --   reader list  "<group ID>;<end>", then ",<owner ID>;<token>;<expiry>" for each reader

@@ -136,7 +136,7 @@ class RedisStoredLayoutIT {
         }
     }
 
-    /** An earlier release stores a waiter's request behind "!", and repeats the request when it receives "0". */
+    /** A stored queue can have notes behind "!" that mean nothing to these scripts. */
     @Test
     void aWaiterWithAStoredRequestKeepsItsPositionAndIsWoken() throws Exception {
         LockBackend backend = open("");
@@ -164,7 +164,6 @@ class RedisStoredLayoutIT {
         assertThat(admin.get("holdfast:lock:x")).matches("next\\.1:\\d+");
     }
 
-    /** An earlier release publishes "1" to the client that is next in line, and a request ID with a token. */
     @ParameterizedTest
     @ValueSource(strings = {"0", "1", "7 1800000000000000"})
     void everyMessageWakesTheWaiterAndGrantsNothing(String message) throws Exception {

@@ -31,8 +31,8 @@ import redis.clients.jedis.Jedis;
 class RedisTokensIT {
     private static final LockRequest X = LockRequest.of("x").waitUpTo(Duration.ofSeconds(20));
 
-    /** The ACL that the first release documented. It does not allow TIME. */
-    private static final String RELEASED_ACL = "on >secret ~holdfast:* &holdfast:* +evalsha +eval +get +set +append"
+    /** An ACL without the optional command TIME. */
+    private static final String ACL_WITHOUT_TIME = "on >secret ~holdfast:* &holdfast:* +evalsha +eval +get +set +append"
             + " +incr +incrby +pttl +pexpire +del +publish +subscribe +unsubscribe +ping +client|setname +select"
             + " +pubsub|numsub +info +config|get";
 
@@ -120,19 +120,19 @@ class RedisTokensIT {
     }
 
     @Test
-    void theReleasedAclIsEnoughToReadTheClock() throws Exception {
+    void tokensFollowTheClockWithoutTime() throws Exception {
         TestServer server = TestServer.shared();
         try (Jedis admin = server.admin()) {
-            admin.aclSetUser("released", RELEASED_ACL.split(" ", -1));
-            LockClient client = clients.open("redis://released:secret@127.0.0.1:" + server.port());
+            admin.aclSetUser("timeless", ACL_WITHOUT_TIME.split(" ", -1));
+            LockClient client = clients.open("redis://timeless:secret@127.0.0.1:" + server.port());
             long before = serverMicros(admin);
             long token = nextToken(client);
             // INFO reports the time that the server cached when the command started.
             assertThat(token).isBetween(before - 1_000_000, serverMicros(admin));
 
-            admin.aclSetUser("released", "-info");
+            admin.aclSetUser("timeless", "-info");
             admin.set("holdfast:token", "41");
-            LockClient withoutClock = clients.open("redis://released:secret@127.0.0.1:" + server.port());
+            LockClient withoutClock = clients.open("redis://timeless:secret@127.0.0.1:" + server.port());
             assertThat(nextToken(withoutClock)).isEqualTo(42);
             assertThat(withoutClock.observations()).anyMatch(line -> line.contains("allow TIME"));
             clients.close();
@@ -160,7 +160,7 @@ class RedisTokensIT {
         }
     }
 
-    /** A clock that jumped back leaves the counter ahead of it; so do the ranges that older clients reserve. */
+    /** A clock that jumped back leaves the counter ahead of it. */
     @Test
     void aCounterAheadOfTheClockKeepsCounting() throws Exception {
         TestServer server = TestServer.shared();

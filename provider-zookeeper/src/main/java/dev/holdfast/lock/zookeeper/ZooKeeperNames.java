@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maps lock names and owner IDs to znode paths. Released clients depend on this layout.
+ * Maps lock names and owner IDs to znode paths. Clients exclude each other only with the same layout.
  *
  * <pre>
  * PATH/NAMESPACE/NAME                               the lock's parent znode, as for Curator's InterProcessMutex

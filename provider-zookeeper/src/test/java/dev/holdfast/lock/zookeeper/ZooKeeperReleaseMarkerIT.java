@@ -199,7 +199,6 @@ class ZooKeeperReleaseMarkerIT extends SingleServerFixture {
         assertThat(watchedPaths()).doesNotContain(parent);
     }
 
-    /** A waiter of d6de9ce takes the lock when it sees the marker of any predecessor. */
     @Test
     void readerWritesNoMarkerBecauseAnEarlierReaderMayStillHold() throws Exception {
         Place first = enqueueReader(others);

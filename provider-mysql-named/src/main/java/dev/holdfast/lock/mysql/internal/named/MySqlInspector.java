@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * therefore adds a value that changes with each acquisition: {@code connection 12, event 345} from {@code
  * performance_schema}, or else {@code connection 12, counter 1003} from the lock's token counter.
  *
- * <p>Both values cost the holder nothing and exist for holders of every release. A second named lock per hold would
- * slow every acquire, and could not be listed without privileges either.
+ * <p>Both values cost the holder nothing. A second named lock per hold would slow every acquire, and
+ * could not be listed without privileges either.
  *
  * <p>In place of a label, the ID ends with the client's address, as in {@code connection 12 from 192.0.2.1:4711}. The
  * server shows some users no port or no address, so IDs are compared only in the parts that both have.

@@ -5,7 +5,7 @@ import java.math.BigInteger;
 import java.util.UUID;
 
 /**
- * Maps lock names to MySQL named locks and counter slots. Released clients use the same mapping, so it never changes.
+ * Maps lock names to MySQL named locks and counter slots. The mapping is stored format 1, and never changes.
  *
  * <p>A named lock is global to the server, limited to 64 characters and case-insensitive. Each name is therefore hashed
  * together with its namespace and with the schema that holds its counter: {@code holdfast:<SHA-256 in base 36>}.

@@ -124,7 +124,6 @@ class MySqlCounterIT {
         long before = server.queryNumber("SELECT UNIX_TIMESTAMP()") * 1_000_000;
         long fromClock = nextToken(options());
         assertThat(fromClock).isBetween(before, (server.queryNumber("SELECT UNIX_TIMESTAMP()") + 1) * 1_000_000);
-        // Released clients add one to the stored value, as this option does.
         assertThat(nextToken(options().option("tokens", "counter"))).isEqualTo(fromClock + 1);
 
         raise(options(), 2 * fromClock);

@@ -162,7 +162,6 @@ class MySqlInspectionIT {
         }
     }
 
-    /** Released clients publish no names. */
     @Test
     void locksWithoutAPublishedNameAreListedByHash() throws Exception {
         try (LockClient operator = open();
