@@ -8,7 +8,7 @@ updates:
     exclude-paths:
       # The published benchmarks and verdicts name the versions of their subjects, some of which are old on purpose.
       - bench/**
-      # These files record released versions, and must never change.
+      # These files record the release and the stored formats.
       - compatibility/released/**
     groups:
       # The providers use these libraries, and the benchmarks measure them. Repeat those runs after an update.

@@ -9,7 +9,7 @@
 
   <artifactId>holdfast-compatibility</artifactId>
   <name>Holdfast compatibility tests</name>
-  <description>Tests against the API, stored layouts and CLI of each release; not published.</description>
+  <description>Tests against the stored formats, and against the API and CLI of the release; not published.</description>
 
   <properties>
     <cyclonedx.skip>true</cyclonedx.skip>

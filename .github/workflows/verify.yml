@@ -39,7 +39,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the compatibility tests build the released commits
+          fetch-depth: 0 # the compatibility tests build the release
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
@@ -88,7 +88,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the gate builds the latest release
+          fetch-depth: 0 # the gate builds the release
       - uses: actions/setup-java@v4
         with:
           distribution: temurin

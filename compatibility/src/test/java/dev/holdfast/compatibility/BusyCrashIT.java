@@ -111,7 +111,7 @@ class BusyCrashIT {
         @Override
         public Route route() {
             return LinkRoute.to(
-                    ReleasedApiTest.provider(options.scheme()),
+                    Servers.provider(options.scheme()),
                     nodes,
                     proxies -> options.toBuilder().hosts(proxies));
         }

@@ -27,7 +27,7 @@ class CloseWhileConnectingIT {
     @ValueSource(
             strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
     void noConnectionStaysOpen(String scheme) throws Exception {
-        LockProvider provider = ReleasedApiTest.provider(scheme.replace("-lease-table", ""));
+        LockProvider provider = Servers.provider(scheme.replace("-lease-table", ""));
         List<LinkRoute> routes = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
             // On a busy machine, loading a client library can take longer than the operation timeout.

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.postgresql.PGConnection;
 import org.postgresql.PGNotification;
 
-/** Pins the table, sequence, functions, rows and notifications of each release. The tests' SQL stands for its clients. */
+/** Pins the table, sequence, functions, rows and notifications of stored formats 2 and 3. The tests' SQL stands for their clients. */
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.SAME_THREAD)

@@ -29,9 +29,9 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.params.SetParams;
 
 /**
- * Pins the Cluster keys, queues and markers that d6de9ce added to Redis and Redlock, and the readers, labels and hash
- * tags of 1c57a5f. The names of permits are the same on every backend. The providers' own layout tests pin the keys
- * of 584b18c.
+ * Pins the Cluster keys, queues and markers of stored format 2 on Redis and Redlock, and the readers, labels and hash
+ * tags of format 3. The names of permits are the same on every backend. The providers' own layout tests pin the keys
+ * of format 1.
  */
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

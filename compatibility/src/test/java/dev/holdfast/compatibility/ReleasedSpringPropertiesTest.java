@@ -6,20 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Fairness;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.spring.HoldfastAutoConfiguration;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.MapPropertySource;
-import org.springframework.core.io.Resource;
-import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 
-/** The released Spring properties keep their names, types and effects. */
+/** The released Spring properties keep their effects. {@link ReleasedApiTest} checks their names and types. */
 class ReleasedSpringPropertiesTest {
     private static AnnotationConfigApplicationContext start(Map<String, Object> properties) {
         AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
@@ -30,21 +24,6 @@ class ReleasedSpringPropertiesTest {
         context.register(HoldfastAutoConfiguration.class);
         context.refresh();
         return context;
-    }
-
-    @Test
-    void theMetadataListsEveryReleasedProperty() throws IOException {
-        List<String> metadata = new ArrayList<>();
-        for (Resource file : new PathMatchingResourcePatternResolver()
-                .getResources("classpath*:META-INF/spring-configuration-metadata.json")) {
-            metadata.add(file.getContentAsString(StandardCharsets.UTF_8).replaceAll("\\s", ""));
-        }
-        for (String property : ReleasedApiTest.releasedLines("spring-properties.txt")) {
-            String entry = "\"name\":\"" + property.replace(" ", "\",\"type\":\"") + "\"";
-            assertThat(metadata.stream().anyMatch(file -> file.contains(entry)))
-                    .as(property)
-                    .isTrue();
-        }
     }
 
     @Test

@@ -4,6 +4,8 @@ import static dev.holdfast.lock.tck.nodes.Servers.etcd;
 import static dev.holdfast.lock.tck.nodes.Servers.redis;
 
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Ready;
 import dev.holdfast.lock.testing.SqlServers;
@@ -18,6 +20,13 @@ import java.util.stream.Collectors;
 
 /** Running containers of one backend, with the URI that reaches them. */
 record Servers(List<Node> nodes, String uri, Closeable containers) implements AutoCloseable {
+    static LockProvider provider(String scheme) {
+        return LockProviders.all().stream()
+                .filter(candidate -> candidate.scheme().equals(scheme))
+                .findFirst()
+                .orElseThrow();
+    }
+
     static Servers start(String scheme) throws Exception {
         if (scheme.equals("mysql-lease-table")) {
             return start("mysql").with("?lease-table=true");
