@@ -87,12 +87,17 @@ final class ReleaseListings {
         List<Type> types = new ArrayList<>();
         for (Path api : files(sources, Pattern.compile(".*/api\\.txt"))) {
             String module = api.getParent().getFileName().toString();
-            // Members are indented, and the first name in a declaration is the type's own.
+            // Members are indented.
             for (String lines : Files.readString(api).split("(?<=\n)(?=\\S)", -1)) {
-                types.add(new Type(module, matches(QUALIFIED_NAME, lines).get(0), lines));
+                types.add(new Type(module, firstType(lines), lines));
             }
         }
         return types;
+    }
+
+    /** Returns the name of the type that the first line of a listing declares. */
+    static String firstType(String listing) {
+        return matches(QUALIFIED_NAME, listing).get(0);
     }
 
     private static List<Type> documented(List<Type> types, String manual) {

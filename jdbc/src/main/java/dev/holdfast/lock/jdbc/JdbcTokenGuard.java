@@ -301,6 +301,6 @@ public final class JdbcTokenGuard {
 
     @Override
     public String toString() {
-        return "TokenGuard[" + table + "." + key + "]";
+        return "JdbcTokenGuard[" + table + "." + key + "]";
     }
 }

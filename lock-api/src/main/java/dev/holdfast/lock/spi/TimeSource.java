@@ -21,8 +21,8 @@ public interface TimeSource {
     Timer schedule(Runnable task, long atNanos);
 
     /**
-     * Runs a task on a daemon thread as soon as possible. The task may block. Once its client is closed, the default time
-     * source drops new tasks, so a backend must not need one to close a connection.
+     * Runs a task on a daemon thread as soon as possible. The task may block, so tasks must run concurrently. Once its
+     * client is closed, the default time source drops new tasks, so a backend must not need one to close a connection.
      */
     void execute(Runnable task);
 

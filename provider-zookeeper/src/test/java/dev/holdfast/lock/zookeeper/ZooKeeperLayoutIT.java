@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Pins the znodes that released clients use. Clients of different versions exclude each other only if these match. */
+/** Pins the stored znodes. Clients of different versions exclude each other only if these match. */
 @Timeout(120)
 class ZooKeeperLayoutIT extends SingleServerFixture {
     static Stream<Arguments> parents() {

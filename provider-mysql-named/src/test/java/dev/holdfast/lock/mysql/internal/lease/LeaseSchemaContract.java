@@ -33,7 +33,7 @@ abstract class LeaseSchemaContract extends LeaseTableFixture {
         super(server);
     }
 
-    /** Pins stored format 6 with literal values. Released clients depend on them: never edit. */
+    /** Pins stored format 6 with literal values. Never edit them. */
     @Test
     void storedFormat() throws Exception {
         open().close();

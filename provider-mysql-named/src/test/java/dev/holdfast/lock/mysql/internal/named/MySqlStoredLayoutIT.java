@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Pins the named locks and the counter table with literal values. Released clients depend on them: never edit. */
+/** Pins the named locks and the counter table of stored format 1 with literal values. Never edit them. */
 class MySqlStoredLayoutIT {
     private final TestServer server = TestServer.shared();
 
