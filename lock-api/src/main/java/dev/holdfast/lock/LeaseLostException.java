@@ -6,33 +6,52 @@ package dev.holdfast.lock;
  * while the body ran.
  */
 public final class LeaseLostException extends LockException {
-    private static final long serialVersionUID = 1L;
+    private static final long serialVersionUID = 2L;
 
-    private final boolean committed;
+    private enum Outcome {
+        UNKNOWN,
+        ROLLED_BACK,
+        COMMITTED
+    }
+
+    private final Outcome outcome;
 
     /** Creates an exception with this message. */
     public LeaseLostException(String message) {
         super(message, null);
-        committed = false;
+        outcome = Outcome.UNKNOWN;
     }
 
-    private LeaseLostException(LeaseLostException loss) {
-        super(loss.getMessage() + ". Work under the lock was already committed, so a retry would repeat it", loss);
-        committed = true;
+    private LeaseLostException(String message, LeaseLostException loss, Outcome outcome) {
+        super(message, loss);
+        this.outcome = outcome;
     }
 
     /**
-     * Returns whether work under the lock was committed, so that a retry would repeat it. Only code that observes the
-     * transactions can know this, such as the Spring Boot starter's {@code @DistributedLock}. Exceptions from
-     * {@link Lease} and {@link LockClient} always return false, <b>even though {@link LockClient#run} and {@link
-     * LockClient#call} throw after their body has finished</b>. For those exceptions, false does not make a retry safe.
+     * Returns true only if a retry is known to repeat no transaction: the call's transaction has rolled back, and none has
+     * committed under the lock. Work outside of transactions is not undone.
+     *
+     * <p>Only code that observes the transactions can know this, such as the Spring Boot starter and
+     * {@code TransactionFence.inTransaction}. Exceptions from {@link Lease} and {@link LockClient} return false.
      */
-    public boolean isCommitted() {
-        return committed;
+    public boolean isRolledBack() {
+        return outcome == Outcome.ROLLED_BACK;
     }
 
-    /** For integrations only: returns an exception for the same loss whose {@link #isCommitted()} is true. */
+    /** For integrations only: returns the same loss as rolled back, unless {@link #asCommitted()} has marked it. */
+    public LeaseLostException asRolledBack() {
+        return outcome == Outcome.UNKNOWN
+                ? new LeaseLostException(String.valueOf(getMessage()), this, Outcome.ROLLED_BACK)
+                : this;
+    }
+
+    /** For integrations only: returns the same loss with the note that work under the lock may have been committed. */
     public LeaseLostException asCommitted() {
-        return committed ? this : new LeaseLostException(this);
+        return outcome == Outcome.COMMITTED
+                ? this
+                : new LeaseLostException(
+                        getMessage() + ". Work under the lock was already committed, so a retry would repeat it",
+                        this,
+                        Outcome.COMMITTED);
     }
 }

@@ -182,6 +182,15 @@ public final class LockRequest {
     }
 
     /**
+     * States that the lock guards no data of the caller's transaction. The Spring Boot starter then treats it like a name
+     * in {@code holdfast.transactions.ignore}. Use it where no pattern matches the names, as for the keys of Spring
+     * Integration's registry.
+     */
+    public LockRequest ignoreTransactions() {
+        return new LockRequest(spec.withIgnoredTransactions());
+    }
+
+    /**
      * Names the holder for operators, in place of the option {@link LockOptions#LABEL}. The label becomes part of the
      * owner ID, so everybody who can read the servers sees it; see {@link LockStatus.Holder#label()}.
      *

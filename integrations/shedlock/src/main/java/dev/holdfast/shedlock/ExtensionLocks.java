@@ -6,7 +6,6 @@ import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -21,14 +20,6 @@ import java.util.function.UnaryOperator;
 final class ExtensionLocks {
     /** Leaves room for the suffix in a lock name. */
     private static final int MAX_TASK_NAME_BYTES = 1000;
-
-    /** Marks a request as the adapter's own, so that the starter does not warn of its release inside a transaction. */
-    private static final class Owner implements ThreadOwner {
-        @Override
-        public boolean actsFor(Thread thread) {
-            return false;
-        }
-    }
 
     private final LockClient client;
     private final List<String> names;
@@ -56,7 +47,7 @@ final class ExtensionLocks {
         for (String name : names) {
             if (client.inspect(name).map(status -> status.holder().isEmpty()).orElse(false)) {
                 Optional<Lease> lease =
-                        client.tryAcquire(limits.apply(LockRequest.of(name).owner(new Owner())));
+                        client.tryAcquire(limits.apply(LockRequest.of(name).ignoreTransactions()));
                 if (lease.isPresent()) {
                     return lease;
                 }

@@ -167,6 +167,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             this.task = task;
             this.maxHoldNanos = TimeUnit.NANOSECONDS.convert(configuration.getLockAtMostFor());
             this.releaseNotBefore = startedAt + TimeUnit.NANOSECONDS.convert(minimum);
+            task.endAt(startedAt + maxHoldNanos);
             this.expiry = timer.schedule(
                     () -> {
                         if (ended.compareAndSet(false, true)) {

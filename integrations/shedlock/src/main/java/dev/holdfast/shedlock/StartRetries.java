@@ -72,7 +72,8 @@ final class StartRetries {
             return false;
         }
         try {
-            return !client.tryRun(LockRequest.of(task + ":delayed").holdAtLeast(hold), lease -> {});
+            return !client.tryRun(
+                    LockRequest.of(task + ":delayed").holdAtLeast(hold).ignoreTransactions(), lease -> {});
         } catch (LockException | IllegalArgumentException unavailableOrNameTooLong) {
             // The caller has the task's lock, so a failure here must not cost the tick.
             return false;

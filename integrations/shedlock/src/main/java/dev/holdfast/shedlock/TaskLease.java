@@ -27,6 +27,9 @@ final class TaskLease {
 
     private final ReentrantLock changing = new ReentrantLock();
 
+    /** The end of {@code lockAtMostFor}, which also applies while the task's transaction keeps the main lock. */
+    private volatile long endsAt = System.nanoTime();
+
     private TaskLease(LockClient client, Lease main, Duration minimum) {
         this.client = client;
         this.main = main;
@@ -59,6 +62,10 @@ final class TaskLease {
         // lease would not outlast a slow request.
         Duration covering = Collections.max(List.of(time.plus(time.dividedBy(90)), request.lease()));
         return request.lease(Collections.min(List.of(covering, client.longestLease())));
+    }
+
+    void endAt(long nanoTime) {
+        endsAt = nanoTime;
     }
 
     boolean isHeld() {
@@ -179,7 +186,7 @@ final class TaskLease {
     void release() {
         changing.lock();
         try {
-            leases.forEach(Lease::close);
+            leases.forEach(lease -> lease.closeWithin(Duration.ofNanos(endsAt - System.nanoTime())));
         } finally {
             changing.unlock();
         }

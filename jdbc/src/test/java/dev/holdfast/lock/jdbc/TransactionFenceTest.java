@@ -105,7 +105,7 @@ class TransactionFenceTest {
             assertThatThrownBy(() -> sell(fence))
                     .isInstanceOfSatisfying(
                             LeaseLostException.class,
-                            loss -> assertThat(loss.isCommitted()).isTrue());
+                            loss -> assertThat(loss.isRolledBack()).isFalse());
         }
         transaction.commit();
         assertThat(rows("sale")).isEqualTo(1);

@@ -14,6 +14,7 @@ import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
 import dev.holdfast.lock.internal.engine.upkeep.CleanupRetrier;
 import dev.holdfast.lock.internal.engine.upkeep.GuaranteeMonitor;
 import dev.holdfast.lock.internal.engine.upkeep.LeakDetector;
+import dev.holdfast.lock.internal.engine.upkeep.LeaseConfirmer;
 import dev.holdfast.lock.internal.engine.upkeep.LeaseRenewer;
 import dev.holdfast.lock.internal.engine.upkeep.PollingGaps;
 import dev.holdfast.lock.internal.engine.upkeep.Releaser;
@@ -24,7 +25,11 @@ import java.util.function.Function;
 
 /** An open backend that met the requirements, and the engine components that work with it. */
 record OpenBackend(
-        LockBackend backend, GuaranteeMonitor guarantees, AcquireOperation.Context acquireContext, Shutdown shutdown) {
+        LockBackend backend,
+        GuaranteeMonitor guarantees,
+        AcquireOperation.Context acquireContext,
+        LeaseConfirmer confirmer,
+        Shutdown shutdown) {
     /** Wires the components. They start no work until the first acquire. */
     static OpenBackend wire(
             EngineConfig config,
@@ -55,6 +60,7 @@ record OpenBackend(
                 guarantees,
                 new AcquireOperation.Context(
                         config, backend, client, new OwnerIds(), tokens, grants, canceller, cleanup, releaser, gaps),
+                new LeaseConfirmer(config, renewer),
                 new Shutdown(config, backend, client, releaser, cleanup));
     }
 }

@@ -17,4 +17,18 @@ public interface ThreadOwner {
      * @throws IllegalStateException to fail the request, if reentering is unsafe and waiting would never end
      */
     boolean actsFor(Thread thread);
+
+    /**
+     * Returns whether this owner's work has ended, and only a transaction of the thread keeps its lease. Any blocking
+     * request of that thread then takes the hold over. The client asks in the same way as for {@link #actsFor}.
+     */
+    default boolean isOnlyKeptFor(Thread thread) {
+        return false;
+    }
+
+    /**
+     * Runs before a blocking call returns a lease that begins an exclusive hold for this owner. If this method throws,
+     * the call fails and holds nothing.
+     */
+    default void granted() {}
 }

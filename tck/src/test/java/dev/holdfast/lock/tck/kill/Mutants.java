@@ -143,8 +143,8 @@ final class Mutants {
                 Mutant.of(
                         "ignores the maximum hold time",
                         "internal/engine/state/LeaseValidity.java",
-                        "now + request.maxHoldNanos();",
-                        "now + RequestSpec.UNLIMITED;",
+                        "now + request.maxHoldNanos());",
+                        "now + RequestSpec.UNLIMITED);",
                         "A's lease is lost by maxHold",
                         "L7_maxHoldEndsARenewedLease",
                         "L9_expiredHoldIsReleasedInTheBackground"),

@@ -89,7 +89,7 @@ public final class GroupAcquirer {
             // An early lease can be lost during the wait for a later one.
             leases.forEach(Lease::ensureHeld);
             complete = true;
-            return Optional.of(leases);
+            return Optional.of(engine.kept().deliver(sorted, leases));
         } catch (InterruptedException e) {
             limit = time.nanoTime();
             throw e;

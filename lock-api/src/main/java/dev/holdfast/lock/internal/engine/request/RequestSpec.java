@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param reentrant whether the request may reenter a lock that its owner holds
  * @param explicitOwner the owner for reentrancy, or null for the calling thread
  * @param awaitedOnClose whether closing the client waits for the lease's release
+ * @param ignoresTransactions whether a {@code HoldKeeper} does not see the request
  * @param label the holder's label, or empty
  * @param permits the number of permits, or zero for a plain lock
  * @param permit the number of the permit whose lock {@code name} is
@@ -37,6 +38,7 @@ public record RequestSpec(
         boolean reentrant,
         @Nullable Object explicitOwner,
         boolean awaitedOnClose,
+        boolean ignoresTransactions,
         String label,
         int permits,
         int permit,
@@ -50,7 +52,8 @@ public record RequestSpec(
 
     /** Returns a request with default values. */
     public static RequestSpec of(String name) {
-        return new RequestSpec(name, DEFAULT_WAIT, 0, null, true, UNLIMITED, 0, false, null, false, "", 0, 0, false);
+        return new RequestSpec(
+                name, DEFAULT_WAIT, 0, null, true, UNLIMITED, 0, false, null, false, false, "", 0, 0, false);
     }
 
     /** Returns a copy with this wait limit. */
@@ -92,6 +95,11 @@ public record RequestSpec(
     /** Returns a copy whose release closing the client waits for. */
     public RequestSpec withAwaitOnClose() {
         return with(copy -> copy.awaitedOnClose = true);
+    }
+
+    /** Returns a copy that transactions ignore. */
+    public RequestSpec withIgnoredTransactions() {
+        return with(copy -> copy.ignoresTransactions = true);
     }
 
     /** Returns a copy with this label. */
@@ -227,6 +235,7 @@ public record RequestSpec(
         Object explicitOwner = explicitOwner();
 
         boolean awaitedOnClose = awaitedOnClose();
+        boolean ignoresTransactions = ignoresTransactions();
         String label = label();
         int permits = permits();
         int permit = permit();
@@ -244,6 +253,7 @@ public record RequestSpec(
                     reentrant,
                     explicitOwner,
                     awaitedOnClose,
+                    ignoresTransactions,
                     label,
                     permits,
                     permit,

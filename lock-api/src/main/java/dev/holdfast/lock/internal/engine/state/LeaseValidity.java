@@ -18,21 +18,26 @@ public final class LeaseValidity {
     private final LockBackend backend;
     private final RequestSpec request;
     private final Duration lease;
-    /** The instant that no renewal can extend the lease beyond. */
-    private final long hardLimit;
+    /** A fixed lease ends on time even where a session would keep the lock. */
+    private final long fixedLeaseUntil;
 
-    private volatile long validUntil;
+    /** The instant that no renewal can extend the lease beyond. */
+    private volatile long hardLimit;
+
+    private volatile long confirmedUntil;
 
     public LeaseValidity(LockBackend backend, RequestSpec request, Duration lease, long confirmedAt, long now) {
         this.backend = backend;
         this.request = request;
         this.lease = lease;
-        long maxHoldUntil = now + request.maxHoldNanos();
-        // A fixed lease ends on time even where a session would keep the lock.
-        hardLimit = request.renewed()
-                ? maxHoldUntil
-                : Deadlines.earlier(maxHoldUntil, endAllowingForDrift(confirmedAt, lease));
+        fixedLeaseUntil = endAllowingForDrift(confirmedAt, lease);
+        limitTo(now + request.maxHoldNanos());
         extend(confirmedAt);
+    }
+
+    /** Sets the end of the maximum hold time. */
+    void limitTo(long maxHoldUntil) {
+        hardLimit = request.renewed() ? maxHoldUntil : Deadlines.earlier(maxHoldUntil, fixedLeaseUntil);
     }
 
     /** Subtracts the drift allowance, 1% of the duration plus 2 ms, from the time that the server counts. */
@@ -43,20 +48,20 @@ public final class LeaseValidity {
 
     /** Restarts the validity from a request that was sent at {@code confirmedAt} and confirmed by the server. */
     void extend(long confirmedAt) {
-        validUntil = Deadlines.earlier(endAllowingForDrift(confirmedAt, backend.certain(lease)), hardLimit);
+        confirmedUntil = endAllowingForDrift(confirmedAt, backend.certain(lease));
     }
 
     /** Records that the server has shortened the lease of a released lock. */
     public void shortenTo(long instant) {
-        validUntil = instant;
+        confirmedUntil = instant;
     }
 
     public long validUntil() {
-        return validUntil;
+        return Deadlines.earlier(confirmedUntil, hardLimit);
     }
 
     public boolean isValidAt(long now) {
-        return now - validUntil < 0;
+        return now - validUntil() < 0;
     }
 
     /** Returns whether renewals are needed. A fixed lease needs them if the backend guarantees less than its length. */
@@ -82,7 +87,7 @@ public final class LeaseValidity {
                                     ? ""
                                     : "; the last renewal failed: " + EngineErrors.describe(renewalFailure)));
         }
-        if (request.renewed() || request.maxHoldNanos() < lease.toNanos()) {
+        if (request.renewed() || hardLimit != fixedLeaseUntil) {
             return new LeaseLoss(LeaseLoss.Cause.MAX_HOLD, "the maximum hold time was reached");
         }
         return new LeaseLoss(LeaseLoss.Cause.EXPIRED, "the fixed lease of " + Durations.show(lease) + " has ended");
