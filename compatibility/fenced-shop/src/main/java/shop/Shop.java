@@ -50,7 +50,7 @@ public class Shop {
             }
             return true;
         } catch (LeaseLostException loss) {
-            return loss.isCommitted();
+            return !loss.isRolledBack();
         }
     }
 

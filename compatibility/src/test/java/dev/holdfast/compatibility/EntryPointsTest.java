@@ -1,6 +1,6 @@
 package dev.holdfast.compatibility;
 
-import static dev.holdfast.compatibility.EntryPointsTest.Result.COMMITTED;
+import static dev.holdfast.compatibility.EntryPointsTest.Result.ROLLED_BACK;
 import static dev.holdfast.compatibility.EntryPointsTest.Result.LOST;
 import static dev.holdfast.compatibility.EntryPointsTest.Result.RETURNS;
 import static dev.holdfast.compatibility.EntryPointsTest.Work.FINISHES;
@@ -82,7 +82,7 @@ class EntryPointsTest {
     enum Result {
         RETURNS,
         LOST,
-        COMMITTED
+        ROLLED_BACK
     }
 
     /** What a cancellation does to running work. */
@@ -115,17 +115,17 @@ class EntryPointsTest {
                 new EntryPoint("asReadWriteLock", LOST, LOST, FINISHES, EntryPointsTest::readLock),
                 new EntryPoint("callAsync", LOST, LOST, FINISHES, EntryPointsTest::callAsync),
                 new EntryPoint("elect", RETURNS, RETURNS, FINISHES, EntryPointsTest::elect),
-                new EntryPoint("@ blocking", COMMITTED, COMMITTED, FINISHES, t -> t.bean.blocking(t::block)),
-                new EntryPoint("@ group", COMMITTED, COMMITTED, FINISHES, t -> t.bean.group(t::block)),
-                new EntryPoint("@ permit", COMMITTED, COMMITTED, FINISHES, t -> t.bean.permit(t::block)),
-                new EntryPoint("@ transaction", LOST, COMMITTED, FINISHES, t -> t.bean.transaction(t::block)),
-                new EntryPoint("@ caller's transaction", LOST, COMMITTED, FINISHES, EntryPointsTest::inTransaction),
-                new EntryPoint("@ future", COMMITTED, COMMITTED, FINISHES, t -> await(t.bean.future(t::begin))),
-                new EntryPoint("@ completed future", COMMITTED, COMMITTED, FINISHES, EntryPointsTest::completedFuture),
-                new EntryPoint("@ Mono", COMMITTED, COMMITTED, STOPS, t -> await(t.bean.mono(t.mono))),
-                new EntryPoint("@ Mono, finish", COMMITTED, COMMITTED, FINISHES, t -> await(t.bean.finishing(t.mono))),
-                new EntryPoint("@ Mono, transaction", LOST, COMMITTED, STOPS, t -> await(t.bean.transaction(t.mono))),
-                new EntryPoint("@ Flux", COMMITTED, COMMITTED, STOPS, t -> await(t.bean.flux(t.mono))),
+                new EntryPoint("@ blocking", LOST, LOST, FINISHES, t -> t.bean.blocking(t::block)),
+                new EntryPoint("@ group", LOST, LOST, FINISHES, t -> t.bean.group(t::block)),
+                new EntryPoint("@ permit", LOST, LOST, FINISHES, t -> t.bean.permit(t::block)),
+                new EntryPoint("@ transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, t -> t.bean.transaction(t::block)),
+                new EntryPoint("@ caller's transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, EntryPointsTest::inTransaction),
+                new EntryPoint("@ future", LOST, LOST, FINISHES, t -> await(t.bean.future(t::begin))),
+                new EntryPoint("@ completed future", LOST, LOST, FINISHES, EntryPointsTest::completedFuture),
+                new EntryPoint("@ Mono", LOST, LOST, STOPS, t -> await(t.bean.mono(t.mono))),
+                new EntryPoint("@ Mono, finish", LOST, LOST, FINISHES, t -> await(t.bean.finishing(t.mono))),
+                new EntryPoint("@ Mono, transaction", ROLLED_BACK, ROLLED_BACK, STOPS, t -> await(t.bean.transaction(t.mono))),
+                new EntryPoint("@ Flux", LOST, LOST, STOPS, t -> await(t.bean.flux(t.mono))),
                 new EntryPoint("ShedLock", RETURNS, RETURNS, FINISHES, EntryPointsTest::shedLock),
                 new EntryPoint("Spring Integration", LOST, LOST, FINISHES, EntryPointsTest::lockRegistry),
                 new EntryPoint("holdfast run", LOST, LOST, STOPS, EntryPointsTest::holdfastRun));
@@ -231,7 +231,7 @@ class EntryPointsTest {
                 entry.call().run(this);
                 return RETURNS;
             } catch (LeaseLostException loss) {
-                return loss.isCommitted() ? COMMITTED : LOST;
+                return loss.isRolledBack() ? ROLLED_BACK : LOST;
             }
         });
         caller = new Thread(result);

@@ -36,9 +36,9 @@ class ItemController {
         return ResponseEntity.status(HttpStatus.SERVICE_UNAVAILABLE).build();
     }
 
-    /** A sale that was committed before the loss must not be retried. */
+    /** Only a sale that has rolled back may be retried. */
     @ExceptionHandler
     ResponseEntity<Void> leaseLost(LeaseLostException loss) {
-        return loss.isCommitted() ? ResponseEntity.noContent().build() : notLocked();
+        return loss.isRolledBack() ? notLocked() : ResponseEntity.internalServerError().build();
     }
 }

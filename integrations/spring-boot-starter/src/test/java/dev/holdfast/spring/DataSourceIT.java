@@ -138,7 +138,7 @@ class DataSourceIT {
                     assertThatThrownBy(stock.sell(reactiveSql, loseTheLease)::block)
                             .isInstanceOfSatisfying(
                                     LeaseLostException.class,
-                                    loss -> assertThat(loss.isCommitted()).isFalse());
+                                    loss -> assertThat(loss.isRolledBack()).isTrue());
                     // FOR UPDATE waits for the end of the last transaction.
                     assertThat(sql.queryForObject("SELECT quantity FROM stock FOR UPDATE", Integer.class))
                             .isEqualTo(4);

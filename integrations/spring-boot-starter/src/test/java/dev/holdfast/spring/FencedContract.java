@@ -113,7 +113,7 @@ abstract class FencedContract {
                 .hasMessageContaining("another holder has claimed")
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isEqualTo(committed));
+                        loss -> assertThat(loss.isRolledBack()).isEqualTo(!committed));
     }
 
     @Test
@@ -418,7 +418,7 @@ abstract class FencedContract {
                 }
                 sales.incrementAndGet();
             } catch (LeaseLostException loss) {
-                assertThat(loss.isCommitted()).isFalse();
+                assertThat(loss.isRolledBack()).isTrue();
             } catch (ConcurrencyFailureException | PersistenceException | TransactionSystemException conflict) {
                 // The database has found the overlap itself, and rolled back.
             }

@@ -251,7 +251,7 @@ class JpaIT {
                     .cause()
                     .isInstanceOfSatisfying(
                             LeaseLostException.class,
-                            loss -> assertThat(loss.isCommitted()).isFalse());
+                            loss -> assertThat(loss.isRolledBack()).isTrue());
         }
         assertThat(stock()).isEqualTo(90);
     }
@@ -278,7 +278,7 @@ class JpaIT {
                 }))
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isTrue());
+                        loss -> assertThat(loss.isRolledBack()).isFalse());
         assertThat(stock()).isEqualTo(99);
     }
 
@@ -428,7 +428,7 @@ class JpaIT {
                 .cause()
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isTrue());
+                        loss -> assertThat(loss.isRolledBack()).isFalse());
         assertThat(stock()).isEqualTo(98);
     }
 }

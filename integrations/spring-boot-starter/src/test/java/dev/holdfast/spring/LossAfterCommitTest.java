@@ -52,7 +52,7 @@ class LossAfterCommitTest {
         assertThatThrownBy(call::run)
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isEqualTo(committed));
+                        loss -> assertThat(loss.isRolledBack()).isEqualTo(!committed));
     }
 
     @Test

@@ -214,7 +214,7 @@ class ReactiveLockTest extends ReactiveFixture {
         assertThatThrownBy(service.withoutWait(Mono.just(1).doOnNext(value -> clock.pause()))::block)
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isTrue());
+                        loss -> assertThat(loss.isRolledBack()).isFalse());
     }
 
     @Test

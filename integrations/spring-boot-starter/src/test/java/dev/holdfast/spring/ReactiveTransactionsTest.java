@@ -31,7 +31,7 @@ class ReactiveTransactionsTest extends ReactiveFixture {
         assertThatThrownBy(call::block)
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isEqualTo(committed));
+                        loss -> assertThat(loss.isRolledBack()).isEqualTo(!committed));
     }
 
     @Test

@@ -242,7 +242,7 @@ class TransactionsTest {
             clock.pause();
         }));
         assertThat(orders.rows()).isZero();
-        assertThat(loss.isCommitted()).isEqualTo(committed);
+        assertThat(loss.isRolledBack()).isEqualTo(!committed);
     }
 
     @ParameterizedTest
@@ -365,14 +365,14 @@ class TransactionsTest {
             orders.insert();
             clock.pause();
         }));
-        assertThat(before.isCommitted()).isFalse();
+        assertThat(before.isRolledBack()).isTrue();
         assertThat(orders.rows()).isZero();
 
         LeaseLostException after = lossOf(() -> call(method, () -> {
             orders.insert();
             afterCommit(clock::pause);
         }));
-        assertThat(after.isCommitted()).isTrue();
+        assertThat(after.isRolledBack()).isFalse();
         assertThat(after).hasMessageContaining("\"x\"").hasMessageContaining("already committed");
         assertThat(orders.rows()).isOne();
     }
@@ -384,7 +384,7 @@ class TransactionsTest {
             orders.insert();
             clock.pause();
         }));
-        assertThat(loss.isCommitted()).isTrue();
+        assertThat(loss.isRolledBack()).isFalse();
         assertThat(orders.rows()).isOne();
     }
 
@@ -396,21 +396,21 @@ class TransactionsTest {
                             reading.execute(status -> orders.rows());
                             orders.transaction(clock::pause);
                         }))
-                        .isCommitted())
-                .isFalse();
+                        .isRolledBack())
+                .isTrue();
         assertThat(lossOf(() -> service.plain("x", () -> {
                             orders.transaction(orders::insert);
                             orders.transaction(clock::pause);
                         }))
-                        .isCommitted())
-                .isTrue();
+                        .isRolledBack())
+                .isFalse();
         assertThat(lossOf(() -> service.plain("x", () -> {
                             orders.transaction(orders::insert);
                             clock.pause();
                             CurrentLock.lease().ensureHeld();
                         }))
-                        .isCommitted())
-                .isTrue();
+                        .isRolledBack())
+                .isFalse();
     }
 
     @ParameterizedTest
@@ -427,7 +427,7 @@ class TransactionsTest {
                 orders.insert();
                 clock.pause();
             }));
-            assertThat(loss.isCommitted()).isEqualTo(afterACommit);
+            assertThat(loss.isRolledBack()).isEqualTo(!afterACommit);
         }));
         assertThat(orders.rows()).isZero();
     }
@@ -445,7 +445,7 @@ class TransactionsTest {
             }
         }));
         assertThat(orders.rows()).isOne();
-        assertThat(loss.isCommitted()).isTrue();
+        assertThat(loss.isRolledBack()).isFalse();
     }
 
     @Test
@@ -463,7 +463,7 @@ class TransactionsTest {
                 }
             });
         }));
-        assertThat(loss.isCommitted()).isTrue();
+        assertThat(loss.isRolledBack()).isFalse();
         assertThat(orders.rows()).isOne();
         assertThat(audit.rows()).isOne();
     }
@@ -487,7 +487,7 @@ class TransactionsTest {
 
     @Test
     void aLossInAReadOnlyTransactionIsReported() {
-        assertThat(lossOf(() -> service.readOnly(clock::pause)).isCommitted()).isFalse();
+        assertThat(lossOf(() -> service.readOnly(clock::pause)).isRolledBack()).isTrue();
     }
 
     @Test
@@ -504,7 +504,7 @@ class TransactionsTest {
                 .cause()
                 .isInstanceOfSatisfying(
                         LeaseLostException.class,
-                        loss -> assertThat(loss.isCommitted()).isTrue());
+                        loss -> assertThat(loss.isRolledBack()).isFalse());
     }
 
     @Test

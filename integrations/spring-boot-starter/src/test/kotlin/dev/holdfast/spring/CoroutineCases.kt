@@ -222,7 +222,7 @@ class CoroutineCases : AutoCloseable {
     fun aLossThatTheReleaseFindsFailsTheCall() = test {
         val outcome = runCatching { service.locked(1) { client.revoke("sku:1", CurrentLock.lease().id()) } }
         assertThat(outcome.exceptionOrNull())
-            .isInstanceOfSatisfying(LeaseLostException::class.java) { assertThat(it.isCommitted).isTrue() }
+            .isInstanceOfSatisfying(LeaseLostException::class.java) { assertThat(it.isRolledBack).isFalse() }
     }
 
     fun callCanReturnNull() {

@@ -7,6 +7,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.CallGuard;
+import dev.holdfast.spring.internal.scope.CallOwner;
 import dev.holdfast.spring.internal.scope.LockScope;
 import dev.holdfast.spring.internal.scope.SharedPermit;
 import dev.holdfast.spring.internal.scope.ThreadScopes;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.ReflectionUtils;
 
@@ -23,13 +25,21 @@ import org.springframework.util.ReflectionUtils;
 final class ScopeAcquisition {
     private ScopeAcquisition() {}
 
-    /** Acquires the locks and enters their scope. Returns null if the method is to be skipped. */
+    /**
+     * Acquires the locks and enters their scope. Returns null if the method is to be skipped.
+     *
+     * @param beforeNewLock can refuse an exclusive lock that the call does not reenter; the call then holds nothing
+     */
     static @Nullable LockScope acquire(
-            LockedMethod method, List<LockRequest> requests, CallGuard guard, Method declared)
+            LockedMethod method,
+            List<LockRequest> requests,
+            CallGuard guard,
+            Consumer<String> beforeNewLock,
+            Method declared)
             throws InterruptedException {
         LockClient client = method.client();
         try {
-            Map<String, Object> owners = owners(method, requests, guard);
+            Map<String, Object> owners = owners(method, requests, guard, beforeNewLock);
             if (owners == null) {
                 return null;
             }
@@ -68,7 +78,8 @@ final class ScopeAcquisition {
      * transaction keeps is reentered only after the scope's future has completed. Returns null if the method is to be skipped.
      */
     private static @Nullable Map<String, Object> owners(
-            LockedMethod method, List<LockRequest> requests, CallGuard guard) throws InterruptedException {
+            LockedMethod method, List<LockRequest> requests, CallGuard guard, Consumer<String> beforeNewLock)
+            throws InterruptedException {
         ThreadScopes thread = ThreadScopes.current();
         long startedAt = System.nanoTime();
         Map<String, Object> owners = new HashMap<>();
@@ -87,7 +98,15 @@ final class ScopeAcquisition {
                 throw new LockTimeoutException("Timed out waiting for " + request + ", which the future of an earlier"
                         + " call in this transaction still needs; wait for that future, or raise waitUpTo");
             }
-            owners.put(request.name(), guard.owner(method, request, holder));
+            if (holder == null && method.isFenced()) {
+                // The fence is new even if the call takes over a lock that the transaction has from the client.
+                beforeNewLock.accept(request.name());
+            }
+            Object owner = guard.owner(method, request, holder);
+            if (owner instanceof CallOwner call) {
+                call.whenGranted(beforeNewLock);
+            }
+            owners.put(request.name(), owner);
         }
         return owners;
     }

@@ -21,18 +21,13 @@ final class FencedCall implements CallGuard {
 
     private final LockedMethod method;
     private final FencedDatabase database;
-    private final boolean logsLossAfterCommit;
 
     /** In the order of their locks' names. */
     private final List<FencedOwner> owners = new ArrayList<>();
 
     private boolean hadFencedTransaction;
 
-    /** Counts the read-write transactions that are open, have rolled back, or ran on another database. */
-    private int unverifiedTransactions;
-
-    FencedCall(LockedMethod method, FencedDatabase database, boolean logsLossAfterCommit) {
-        this.logsLossAfterCommit = logsLossAfterCommit;
+    FencedCall(LockedMethod method, FencedDatabase database) {
         this.method = method;
         this.database = database;
     }
@@ -57,15 +52,13 @@ final class FencedCall implements CallGuard {
     }
 
     @Override
-    public void transactionJoined(OpenTransaction transaction) {
-        if (transaction.isReadOnly()) {
-            return;
+    public boolean transactionJoined(OpenTransaction transaction) {
+        if (transaction.isReadOnly() || !database.runs(transaction)) {
+            return false;
         }
-        unverifiedTransactions++;
-        if (database.runs(transaction)) {
-            hadFencedTransaction = true;
-            transaction.addCommitCheck(() -> verify(transaction));
-        }
+        hadFencedTransaction = true;
+        transaction.addCommitCheck(() -> verify(transaction));
+        return true;
     }
 
     @Override
@@ -96,7 +89,6 @@ final class FencedCall implements CallGuard {
             return;
         }
         owners.forEach(owner -> owner.verify(transaction));
-        unverifiedTransactions--;
     }
 
     @Override
@@ -104,12 +96,6 @@ final class FencedCall implements CallGuard {
         if (!hadFencedTransaction) {
             method.log().warnOnce(NOTHING_FENCED);
         }
-    }
-
-    /** The client has logged and counted the loss in any case. */
-    @Override
-    public boolean excusesLoss() {
-        return logsLossAfterCommit && hadFencedTransaction && unverifiedTransactions == 0;
     }
 
     /** Deletes the claims only now, because that needs a connection, and waiters for the lock may hold all of the pool's. */

@@ -19,7 +19,6 @@ import org.springframework.util.function.SingletonSupplier;
 /** Finds the database of each method with {@link DistributedLock#fenced}, and creates the guards of its calls. */
 public final class FencedMethods {
     private final HoldfastProperties properties;
-    private final boolean logsLossAfterCommit;
     private final BeanFactory beans;
     private final @Nullable CallerTransactions transactions;
 
@@ -28,7 +27,6 @@ public final class FencedMethods {
 
     public FencedMethods(Environment environment, BeanFactory beans) {
         properties = new HoldfastProperties(environment);
-        logsLossAfterCommit = properties.logsLossAfterCommit();
         this.beans = beans;
         transactions = OptionalLibraries.TRANSACTIONS ? new CallerTransactions(beans) : null;
     }
@@ -54,7 +52,7 @@ public final class FencedMethods {
                             + " transaction that has ended, as in an AFTER_COMMIT listener; give the method or the listener"
                             + " @Transactional(propagation = REQUIRES_NEW)");
         }
-        return new FencedCall(method, database, logsLossAfterCommit);
+        return new FencedCall(method, database);
     }
 
     private FencedDatabase database(LockedMethod method) {

@@ -20,8 +20,13 @@ public interface CallGuard {
         return holder == null ? new CallOwner(method, request) : holder.owner(request.name());
     }
 
-    /** Announces a transaction that keeps the call's locks. The guard can add a check to its commit. */
-    default void transactionJoined(OpenTransaction transaction) {}
+    /**
+     * Announces a transaction that keeps the call's locks. Returns whether the guard has added a check to its commit that
+     * rejects an overtaken holder.
+     */
+    default boolean transactionJoined(OpenTransaction transaction) {
+        return false;
+    }
 
     /** Runs under the locks, before the method. Returns false if the method is to be skipped. */
     default boolean admit(LockScope scope, Duration remainingWait) {
@@ -29,11 +34,6 @@ public interface CallGuard {
     }
 
     default void methodReturned() {}
-
-    /** Returns whether the call may end normally now, even if it has lost a lease. */
-    default boolean excusesLoss() {
-        return false;
-    }
 
     /** Runs after the method and its transactions have ended, and their locks have been released. */
     default void scopeEnded(LockScope scope) {}

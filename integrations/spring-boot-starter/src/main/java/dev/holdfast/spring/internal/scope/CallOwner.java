@@ -4,6 +4,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.spi.support.ThreadOwner;
 import dev.holdfast.spring.internal.method.LockedMethod;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +22,7 @@ public class CallOwner implements ThreadOwner {
     /** Null until the call has its locks. */
     private volatile @Nullable ThreadScopes scopes;
 
-    private volatile boolean reentersThreadsHold;
+    private Consumer<String> whenGranted = name -> {};
 
     protected CallOwner(LockedMethod method, LockRequest request) {
         this.method = method;
@@ -41,7 +42,6 @@ public class CallOwner implements ThreadOwner {
         ThreadScopes entered = scopes;
         if (entered == null) {
             requireSafeUnderThreadsHold();
-            reentersThreadsHold = true;
             return true;
         }
         String name = request.name();
@@ -57,9 +57,20 @@ public class CallOwner implements ThreadOwner {
         return true;
     }
 
-    /** Returns whether the call has reentered a lock which its thread took without an annotation. */
-    public final boolean reentersThreadsHold() {
-        return reentersThreadsHold;
+    @Override
+    public final boolean isOnlyKeptFor(Thread thread) {
+        ThreadScopes entered = scopes;
+        return thread.equals(caller) && entered != null && entered.isOnlyKept(client, request.name(), this);
+    }
+
+    /** Sets the check of the lock's name for a call that begins a new hold. */
+    public final void whenGranted(Consumer<String> check) {
+        whenGranted = check;
+    }
+
+    @Override
+    public final void granted() {
+        whenGranted.accept(request.name());
     }
 
     /** Throws if the call cannot reenter a lock which its thread has taken without an annotation. */

@@ -71,6 +71,14 @@ public final class ThreadScopes {
                         .map(Deque::getFirst));
     }
 
+    /** Returns whether a transaction keeps the lock for this owner, although its method and its future have ended. */
+    synchronized boolean isOnlyKept(LockClient client, String name, Object owner) {
+        return holding(client, name)
+                .filter(scope ->
+                        owner.equals(scope.owner(name)) && !running.contains(scope) && !scope.hasPendingFuture())
+                .isPresent();
+    }
+
     /** Returns a scope like {@link #holding(LockClient, String)}, for any client. */
     public synchronized Optional<LockScope> holding(String name) {
         return running.stream()

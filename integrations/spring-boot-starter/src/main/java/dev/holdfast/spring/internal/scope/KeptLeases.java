@@ -1,0 +1,73 @@
+package dev.holdfast.spring.internal.scope;
+
+import dev.holdfast.lock.Lease;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.springframework.core.Ordered;
+import org.springframework.transaction.support.TransactionSynchronization;
+
+/**
+ * The leases by which one transaction keeps the locks that its thread has taken from a client. They end before the
+ * application's callbacks after the commit, which may start a task that needs those locks.
+ */
+final class KeptLeases implements TransactionSynchronization {
+    /** Limits the wait for many releases on a silent server. They continue in the background. */
+    private static final long RELEASE_WAIT_SECONDS = 5;
+
+    private final Map<String, Lease> byOwnerId = new ConcurrentHashMap<>();
+    private final LeaseWatch watch = new LeaseWatch();
+
+    boolean isEmpty() {
+        return byOwnerId.isEmpty();
+    }
+
+    boolean contains(String ownerId) {
+        return byOwnerId.containsKey(ownerId);
+    }
+
+    void add(Lease lease) {
+        byOwnerId.put(lease.id(), lease);
+        watch.addAll(List.of(lease));
+    }
+
+    void ensureHeld() {
+        byOwnerId.values().forEach(Lease::ensureHeld);
+    }
+
+    /** Checks the leases for one of many inner transactions. */
+    void ensureHeldAgain() {
+        if (!isEmpty()) {
+            watch.ensureHeld();
+        }
+    }
+
+    void release() {
+        List<Lease> leases = List.copyOf(byOwnerId.values());
+        byOwnerId.clear();
+        if (leases.size() == 1) {
+            leases.get(0).close();
+        } else if (!leases.isEmpty()) {
+            CompletableFuture.allOf(leases.stream().map(Lease::releaseAsync).toArray(CompletableFuture<?>[]::new))
+                    .completeOnTimeout(null, RELEASE_WAIT_SECONDS, TimeUnit.SECONDS)
+                    .join();
+        }
+    }
+
+    @Override
+    public int getOrder() {
+        return Ordered.HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public void afterCommit() {
+        release();
+    }
+
+    @Override
+    public void afterCompletion(int status) {
+        release();
+    }
+}
