@@ -10,6 +10,8 @@ import dev.holdfast.spring.shop.Shop;
 import java.util.concurrent.Executors;
 import java.util.function.BiConsumer;
 import javax.sql.DataSource;
+import org.apache.ibatis.annotations.Select;
+import org.apache.ibatis.annotations.Update;
 import org.jooq.DSLContext;
 import org.jooq.Field;
 import org.jooq.SQLDialect;
@@ -22,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.mybatis.spring.SqlSessionTemplate;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.data.annotation.Id;
 import org.springframework.data.jdbc.core.JdbcAggregateOperations;
@@ -35,6 +38,20 @@ import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 @ParameterizedClass
 @EnumSource(FencedFrameworksIT.Framework.class)
 class FencedFrameworksIT {
+    interface Stocks {
+        @Select("SELECT stock FROM item WHERE id = 1")
+        int read();
+
+        @Update("UPDATE item SET stock = #{stock} WHERE id = 1")
+        void write(int stock);
+
+        static Stocks of(ConfigurableApplicationContext shop) {
+            SqlSessionTemplate sessions = shop.getBean(SqlSessionTemplate.class);
+            sessions.getConfiguration().addMapper(Stocks.class);
+            return sessions.getMapper(Stocks.class);
+        }
+    }
+
     private static Postgres server;
     private static Instance first;
     private static Instance second;
@@ -54,7 +71,7 @@ class FencedFrameworksIT {
     private static final class Instance {
         final ConfigurableApplicationContext context;
         final FencedInstance.Calls calls;
-        final MyBatisTest.Stocks mapper;
+        final Stocks mapper;
         final DSLContext jooq;
         final JdbcAggregateOperations aggregates;
 
@@ -64,7 +81,7 @@ class FencedFrameworksIT {
                     .properties("holdfast.fence.initialize-schema=always")
                     .run();
             calls = context.getBean(FencedInstance.Calls.class);
-            mapper = MyBatisTest.Stocks.of(context);
+            mapper = Stocks.of(context);
             // Spring Boot connects jOOQ in the same way.
             jooq = DSL.using(
                     new TransactionAwareDataSourceProxy(context.getBean(DataSource.class)), SQLDialect.POSTGRES);

@@ -149,13 +149,6 @@ class FencedStartupTest {
     }
 
     @Test
-    void refusesAnUnknownReactionToALoss() {
-        assertRefused(
-                on(database).withBean(Plain.class).withPropertyValues("holdfast.fence.loss-after-commit=ignore"),
-                "use throw or log");
-    }
-
-    @Test
     void missingTableFailsTheCallAndFreesTheLock() {
         on(database)
                 .withBean(Plain.class)

@@ -66,19 +66,6 @@ class FencedTest extends FencedContract {
         });
     }
 
-    @Test
-    void warnsOnceAboutACallersSnapshot() {
-        try (FencedInstance fresh = new FencedInstance(
-                        url, false, pool -> pool.setTransactionIsolation("TRANSACTION_REPEATABLE_READ"));
-                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
-            fresh.calls.fenced(() -> fresh.calls.fenced(fresh::sell));
-            assertThat(warnings.messages()).isEmpty();
-            fresh.transaction(() -> fresh.calls.fenced(fresh::sell));
-            fresh.transaction(() -> fresh.calls.fenced(fresh::sell));
-            assertThat(warnings.messages()).singleElement().asString().contains("REPEATABLE READ", "lose updates");
-        }
-    }
-
     /** A waiter inside a transaction keeps its connection until it is granted the lock. */
     @Test
     void lockIsFreeBeforeTheCallWaitsForAConnectionToDeleteItsClaim() throws Exception {

@@ -271,14 +271,11 @@ class JpaIT {
     }
 
     @Test
-    void aLossInAnAfterCommitListenerIsReportedAsCommitted() {
-        assertThatThrownBy(() -> sales.change(item -> {
-                    item.sell(1);
-                    shop.publishEvent(new AfterCommit(CLOCK::pause));
-                }))
-                .isInstanceOfSatisfying(
-                        LeaseLostException.class,
-                        loss -> assertThat(loss.isRolledBack()).isFalse());
+    void aLossInAnAfterCommitListenerThrowsNothing() {
+        sales.change(item -> {
+            item.sell(1);
+            shop.publishEvent(new AfterCommit(CLOCK::pause));
+        });
         assertThat(stock()).isEqualTo(99);
     }
 
@@ -424,11 +421,7 @@ class JpaIT {
         }
         next.join();
         observer.execute("DROP FUNCTION stall CASCADE");
-        assertThatThrownBy(first::join)
-                .cause()
-                .isInstanceOfSatisfying(
-                        LeaseLostException.class,
-                        loss -> assertThat(loss.isRolledBack()).isFalse());
+        first.join();
         assertThat(stock()).isEqualTo(98);
     }
 }

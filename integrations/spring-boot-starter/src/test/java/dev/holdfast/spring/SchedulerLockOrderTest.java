@@ -4,15 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.testing.Background;
-import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.shedlock.HoldfastLockProvider;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
-import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Isolated;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
@@ -22,12 +20,8 @@ import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Tests the remedy for a transactional ShedLock job that releases its lock before the commit. */
-@Isolated("other applications log to the same logger, and reset it")
+/** A transactional ShedLock job keeps its lock until the commit, whichever annotation runs first. */
 class SchedulerLockOrderTest {
-    @AutoClose
-    private final LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class);
-
     @EnableTransactionManagement
     static class Application {
         @Bean
@@ -78,15 +72,9 @@ class SchedulerLockOrderTest {
         return runs.get();
     }
 
-    @Test
-    void theWarningNamesTheOrder() {
-        assertThat(runsOfOneTick(DefaultOrder.class)).isEqualTo(2);
-        assertThat(warnings.messages()).anyMatch(text -> text.contains("@EnableSchedulerLock(order = 0)"));
-    }
-
-    @Test
-    void withThatOrderTheTickRunsOnce() {
-        assertThat(runsOfOneTick(LockFirst.class)).isOne();
-        assertThat(warnings.messages()).noneMatch(text -> text.contains("early-release"));
+    @ParameterizedTest
+    @ValueSource(classes = {DefaultOrder.class, LockFirst.class})
+    void theTickRunsOnce(Class<?> order) {
+        assertThat(runsOfOneTick(order)).isOne();
     }
 }

@@ -360,7 +360,7 @@ class TransactionsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"required", "requiresNew", "nested"})
-    void aLossTellsWhetherTheTransactionWasCommitted(String method) {
+    void aLossThrowsOnlyBeforeTheCommit(String method) {
         LeaseLostException before = lossOf(() -> call(method, () -> {
             orders.insert();
             clock.pause();
@@ -368,12 +368,10 @@ class TransactionsTest {
         assertThat(before.isRolledBack()).isTrue();
         assertThat(orders.rows()).isZero();
 
-        LeaseLostException after = lossOf(() -> call(method, () -> {
+        call(method, () -> {
             orders.insert();
             afterCommit(clock::pause);
-        }));
-        assertThat(after.isRolledBack()).isFalse();
-        assertThat(after).hasMessageContaining("\"x\"").hasMessageContaining("already committed");
+        });
         assertThat(orders.rows()).isOne();
     }
 
@@ -449,23 +447,27 @@ class TransactionsTest {
     }
 
     @Test
-    void aCallersCommitReportsALossAfterItsCallbacksAndReleases() {
+    void aCallersCommitFindsARevocationAndRollsBack() {
         LeaseLostException loss = lossOf(() -> orders.transaction(() -> {
             service.longLease();
             service.required(() -> {
                 orders.insert();
                 revoke();
             });
-            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-                @Override
-                public void afterCompletion(int status) {
-                    audit.transaction(audit::insert);
-                }
-            });
         }));
-        assertThat(loss.isRolledBack()).isFalse();
-        assertThat(orders.rows()).isOne();
-        assertThat(audit.rows()).isOne();
+        assertThat(loss.isRolledBack()).isTrue();
+        assertThat(orders.rows()).isZero();
+    }
+
+    @Test
+    void aMethodReturnsAfterItsLastCommitAndCanStillRead() {
+        TransactionTemplate reading = new TransactionTemplate(orders.manager);
+        reading.setReadOnly(true);
+        service.plain("x", () -> {
+            orders.transaction(orders::insert);
+            clock.pause();
+            reading.executeWithoutResult(status -> assertThat(orders.rows()).isOne());
+        });
     }
 
     @Test

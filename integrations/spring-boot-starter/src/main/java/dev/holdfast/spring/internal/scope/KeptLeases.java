@@ -6,14 +6,9 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import org.springframework.core.Ordered;
-import org.springframework.transaction.support.TransactionSynchronization;
 
-/**
- * The leases by which one transaction keeps the locks that its thread has taken from a client. They end before the
- * application's callbacks after the commit, which may start a task that needs those locks.
- */
-final class KeptLeases implements TransactionSynchronization {
+/** The leases by which one transaction keeps the locks that its thread has taken from a client. */
+final class KeptLeases {
     /** Limits the wait for many releases on a silent server. They continue in the background. */
     private static final long RELEASE_WAIT_SECONDS = 5;
 
@@ -54,20 +49,5 @@ final class KeptLeases implements TransactionSynchronization {
                     .completeOnTimeout(null, RELEASE_WAIT_SECONDS, TimeUnit.SECONDS)
                     .join();
         }
-    }
-
-    @Override
-    public int getOrder() {
-        return Ordered.HIGHEST_PRECEDENCE;
-    }
-
-    @Override
-    public void afterCommit() {
-        release();
-    }
-
-    @Override
-    public void afterCompletion(int status) {
-        release();
     }
 }
