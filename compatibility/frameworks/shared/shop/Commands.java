@@ -31,8 +31,7 @@ class Commands {
     @Inject
     DataSource dataSource;
 
-    /** @param pool a source of connections outside a transaction */
-    void serve(DataSource pool) {
+    void serve() {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> System.out.println("shutting down")));
         System.out.println("ready");
         Scanner input = new Scanner(System.in, UTF_8);
@@ -44,7 +43,7 @@ class Commands {
                 switch (command) {
                     case "sell" -> shop.sell(sku);
                     case "sell-in-failing-caller" -> sellInFailingCaller(sku);
-                    case "sell-and-catch" -> sellAndCatch(sku, pool);
+                    case "sell-and-catch" -> sellAndCatch(sku);
                     default -> throw new IllegalArgumentException(command);
                 }
             } catch (Exception | StackOverflowError e) {
@@ -61,9 +60,9 @@ class Commands {
         throw new IllegalStateException("the caller fails");
     }
 
-    private void sellAndCatch(int sku, DataSource pool) throws Exception {
+    private void sellAndCatch(int sku) throws Exception {
         try (Lease lease = locks.acquire(LockRequest.of("sku:" + sku));
-                TransactionFence fence = TransactionFence.claim(locks, lease, pool, Duration.ofSeconds(10))) {
+                TransactionFence fence = TransactionFence.claim(locks, lease, dataSource, Duration.ofSeconds(10))) {
             sellAndCatch(sku, fence);
         }
     }

@@ -19,6 +19,6 @@ public class Main {
                 PostgresLockProvider.on(pool), LockOptions.builder("postgresql").build())) {
             locks.run(LockRequest.of("pooled"), lease -> System.out.println("locked through the pool"));
         }
-        context.getBean(Commands.class).serve(pool);
+        context.getBean(Commands.class).serve();
     }
 }

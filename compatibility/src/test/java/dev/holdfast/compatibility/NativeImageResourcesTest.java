@@ -72,6 +72,7 @@ class NativeImageResourcesTest {
     /** These pools are not on the class path, so their getters are listed here. */
     private static final Map<String, List<String>> ABSENT_POOLS = Map.of(
             "com.mchange.v2.c3p0.ComboPooledDataSource", List.of("getProperties"),
+            "io.micronaut.data.connection.jdbc.advice.DelegatingDataSource", List.of("getTargetDataSource"),
             "oracle.ucp.jdbc.PoolDataSourceImpl", List.of("getConnectionProperties"),
             "org.vibur.dbcp.ViburDBCPDataSource", List.of("getDriverProperties"));
 
