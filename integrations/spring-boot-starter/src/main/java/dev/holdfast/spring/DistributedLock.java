@@ -106,8 +106,6 @@ public @interface DistributedLock {
      *     lock_key VARCHAR(64) NOT NULL PRIMARY KEY, claim_id VARCHAR(100) NOT NULL);
      * </pre>
      *
-     * <p>If the database has several writable nodes, as with Galera, all fenced transactions must use the same node.
-     *
      * <p>By default, a call that has lost its lock throws even if the database has verified and committed its work; see
      * {@link LeaseLostException#isCommitted()}. With {@code holdfast.fence.loss-after-commit=log}, a call whose
      * read-write transactions were all verified returns normally instead.

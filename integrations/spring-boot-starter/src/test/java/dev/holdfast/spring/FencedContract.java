@@ -136,8 +136,32 @@ abstract class FencedContract {
         assertThat(sold(2)).isZero();
 
         first.calls.around(ITEM, () -> transaction.executeWithoutResult(status -> first.sell()));
-        transaction.executeWithoutResult(status -> first.calls.fenced(first::sell));
-        assertThat(sold(1)).isEqualTo(3);
+        assertThat(sold(1)).isEqualTo(2);
+    }
+
+    /** PostgreSQL takes a transaction's snapshot before its claim waits for the previous holder. */
+    private boolean refusesClaimsAt(Isolation isolation) {
+        return url.startsWith("jdbc:postgresql:") && isolation.value() > Isolation.READ_COMMITTED.value();
+    }
+
+    @ParameterizedTest
+    @EnumSource(Isolation.class)
+    void claimCanBeACallersFirstStatementUnlessItTakesTheSnapshot(Isolation isolation) {
+        TransactionTemplate transaction = first.template();
+        transaction.setIsolationLevel(isolation.value());
+        if (refusesClaimsAt(isolation)) {
+            assertThatThrownBy(() -> transaction.executeWithoutResult(status -> {
+                        assertThatThrownBy(() -> first.calls.fenced(() -> fail("The method ran")))
+                                .isInstanceOf(IllegalStateException.class)
+                                .hasMessageContaining("READ COMMITTED");
+                        first.sell();
+                    }))
+                    .hasMessageContaining("its claim has failed");
+            assertThat(sold(1)).isZero();
+        } else {
+            transaction.executeWithoutResult(status -> first.calls.fenced(first::sell));
+            assertThat(sold(1)).isOne();
+        }
     }
 
     @Test
@@ -332,9 +356,10 @@ abstract class FencedContract {
     void readOnlyTransactionsRunButCannotClaim() {
         TransactionTemplate reading = first.template();
         reading.setReadOnly(true);
-        first.calls.around(
-                ITEM,
-                () -> reading.executeWithoutResult(status -> assertThat(sold(1)).isZero()));
+        first.calls.around(ITEM, () -> {
+            reading.executeWithoutResult(status -> assertThat(sold(1)).isZero());
+            first.transaction(first::sell);
+        });
         assertThatThrownBy(() -> reading.executeWithoutResult(status -> first.calls.fenced(first::sell)))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("is read-only");
@@ -356,11 +381,11 @@ abstract class FencedContract {
             if (jpa) {
                 openInView(small, () -> {
                     // A session that kept the claim's connection would ignore a later choice of a routing data source.
-                    small.calls.around(
-                            ITEM,
-                            () -> assertThat(small.pool.getHikariPoolMXBean().getActiveConnections())
-                                    .isZero());
-                    small.transaction(() -> small.stock(1));
+                    small.calls.around(ITEM, () -> {
+                        assertThat(small.pool.getHikariPoolMXBean().getActiveConnections())
+                                .isZero();
+                        small.transaction(() -> small.stock(1));
+                    });
                     small.calls.fenced(small::sell);
                 });
             } else {
@@ -399,19 +424,22 @@ abstract class FencedContract {
     @ValueSource(strings = {"READ_COMMITTED", "REPEATABLE_READ", "SERIALIZABLE"})
     void racingInstancesLoseNoSale(String isolation) {
         AtomicInteger sales = new AtomicInteger();
+        boolean joins = !refusesClaimsAt(Isolation.valueOf(isolation));
         Consumer<HikariDataSource> settings = pool -> pool.setTransactionIsolation("TRANSACTION_" + isolation);
         try (FencedInstance one = new FencedInstance(url, jpa, settings);
                 FencedInstance other = new FencedInstance(url, jpa, settings)) {
-            CompletableFuture.allOf(start(() -> sellRepeatedly(one, sales)), start(() -> sellRepeatedly(other, sales)))
+            CompletableFuture.allOf(
+                            start(() -> sellRepeatedly(one, joins, sales)),
+                            start(() -> sellRepeatedly(other, joins, sales)))
                     .join();
         }
         assertThat(sold(1)).isPositive().isEqualTo(sales.get());
     }
 
-    private static void sellRepeatedly(FencedInstance instance, AtomicInteger sales) {
+    private static void sellRepeatedly(FencedInstance instance, boolean joins, AtomicInteger sales) {
         for (int i = 0; i < 100; i++) {
             try {
-                if (i % 20 == 0) {
+                if (joins && i % 20 == 0) {
                     instance.transaction(() -> instance.calls.fenced(instance::sell));
                 } else {
                     instance.calls.fenced(instance::sell);
@@ -434,8 +462,6 @@ abstract class FencedContract {
     void callsForDifferentLocksDoNotConflict(Isolation isolation) {
         TransactionTemplate transaction = first.template();
         transaction.setIsolationLevel(isolation.value());
-        // PostgreSQL tracks serializable reads by index page, so claims inside such transactions can conflict.
-        boolean pagesConflict = isolation == Isolation.SERIALIZABLE && url.startsWith("jdbc:postgresql:");
         IntStream.range(1, 7)
                 .mapToObj(thread -> start(() -> {
                     for (int i = 0; i < 50; i++) {
@@ -443,7 +469,7 @@ abstract class FencedContract {
                         Runnable insert = () -> transaction.executeWithoutResult(
                                 status -> first.jdbc.update("INSERT INTO item VALUES (?, 0, 0)", id));
                         List<String> name = List.of("thread:" + thread);
-                        if (i % 2 == 0 || pagesConflict) {
+                        if (i % 2 == 0 || refusesClaimsAt(isolation)) {
                             first.calls.around(name, insert);
                         } else {
                             transaction.executeWithoutResult(status -> first.calls.around(name, insert));

@@ -3,6 +3,7 @@ package dev.holdfast.lock.jdbc;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
@@ -257,6 +258,31 @@ class TransactionFenceTest {
                     }
                     return result;
                 });
+    }
+
+    @Test
+    void workReturnsItsResultOnlyAfterTheCommit() {
+        try (TransactionFence fence = claim()) {
+            String insert = "INSERT INTO sale VALUES (1)";
+            int inserted =
+                    fence.callInTransaction(connection -> Seller.on(connection).update(insert));
+            assertThat(inserted).isOne();
+            assertThatThrownBy(() -> fence.callInTransaction(connection -> {
+                        claimOnAnotherServer("holdfast");
+                        return Seller.on(connection).update(insert);
+                    }))
+                    .isInstanceOf(LeaseLostException.class);
+        }
+        assertThat(rows("sale")).isOne();
+    }
+
+    @Test
+    void closedFenceStartsNoWork() {
+        TransactionFence fence = claim();
+        fence.close();
+        assertThatThrownBy(() -> fence.inTransaction(connection -> fail("The work ran")))
+                .isInstanceOf(IllegalStateException.class)
+                .hasMessageContaining("closed");
     }
 
     @Test
