@@ -96,7 +96,8 @@ public @interface DistributedLock {
      *
      * <p>The fence covers the read-write JDBC and JPA transactions of the method's thread, on the database of its
      * transaction manager. It does not cover auto-commit writes, so the method needs {@code @Transactional} or a
-     * transaction inside it. The method must be blocking, and cannot have {@link #shared} or {@link #permits}.
+     * transaction inside it. A call that returns without a read-write transaction throws {@link IllegalStateException}.
+     * The method must be blocking, and cannot have {@link #shared} or {@link #permits}.
      *
      * <p>The database must be PostgreSQL, MySQL, MariaDB or H2, and needs this table. Create it in a migration, or set
      * {@code holdfast.fence.initialize-schema=always}.

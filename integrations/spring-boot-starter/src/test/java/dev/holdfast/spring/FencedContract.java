@@ -165,6 +165,22 @@ abstract class FencedContract {
     }
 
     @Test
+    void callWithoutAReadWriteTransactionFails() {
+        Runnable autoCommitSale = () -> {
+            int stock = first.stock(1);
+            overtake();
+            first.jdbc.update("UPDATE item SET stock = ? WHERE id = 1", stock - 1);
+        };
+        TransactionTemplate reading = first.template();
+        reading.setReadOnly(true);
+        for (Runnable work : List.of(autoCommitSale, () -> reading.executeWithoutResult(status -> sold(1)))) {
+            assertThatThrownBy(() -> first.calls.around(ITEM, work))
+                    .isInstanceOf(IllegalStateException.class)
+                    .hasMessageContainingAll("around", "no read-write transaction", "@Transactional");
+        }
+    }
+
+    @Test
     void overtakenCallIsRejectedWhileItsSuccessorRuns() {
         CompletableFuture<Void> started = new CompletableFuture<>();
         CompletableFuture<Void> proceed = new CompletableFuture<>();

@@ -93,21 +93,9 @@ class FencedTest extends FencedContract {
             supporting.setReadOnly(true);
             supporting.executeWithoutResult(status -> {
                 small.stock(1);
-                small.calls.around(List.of("item"), small::sell);
+                small.calls.fenced(small::sell);
             });
         }
         assertThat(sold(1)).isEqualTo(1);
-    }
-
-    @Test
-    void warnsOnceAboutAMethodWithoutATransaction() {
-        try (FencedInstance fresh = new FencedInstance(url, false, pool -> {});
-                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
-            fresh.calls.fenced(fresh::sell);
-            fresh.transaction(() -> fresh.calls.fenced(fresh::sell));
-            fresh.calls.around(List.of("item"), fresh::sell);
-            fresh.calls.around(List.of("item"), fresh::sell);
-            assertThat(warnings.messages()).singleElement().asString().contains("around", "protected nothing");
-        }
     }
 }

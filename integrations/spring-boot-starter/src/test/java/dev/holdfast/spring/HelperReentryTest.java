@@ -22,6 +22,7 @@ import org.springframework.jdbc.datasource.embedded.EmbeddedDatabase;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseBuilder;
 import org.springframework.jdbc.datasource.embedded.EmbeddedDatabaseType;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 import reactor.core.publisher.Mono;
 
 /** Annotated methods, and helpers that take the same lock through the client. No call waits for a lock. */
@@ -113,7 +114,11 @@ class HelperReentryTest {
         assertThat(in(helper, () -> service.locked(() -> in(helper, this::isLocked)) && isLocked()))
                 .isTrue();
         assertThat(in(helper, () -> service.reading(this::isLocked))).isTrue();
-        assertThat(service.fenced(() -> in(helper, () -> service.fenced(this::isLocked))))
+        Callable<Boolean> inTransaction = () -> {
+            new TransactionTemplate(transactions).executeWithoutResult(status -> {});
+            return isLocked();
+        };
+        assertThat(service.fenced(() -> in(helper, () -> service.fenced(inTransaction))))
                 .isTrue();
         assertThat(isLocked()).isFalse();
     }

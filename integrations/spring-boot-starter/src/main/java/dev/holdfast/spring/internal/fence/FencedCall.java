@@ -15,10 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Claims the fences of one call, and verifies them before each of its commits. */
 final class FencedCall implements CallGuard {
-    private static final String NOTHING_FENCED =
-            "fenced = true protected nothing, because the call ran no read-write transaction on the fenced"
-                    + " database. Add @Transactional";
-
     private final LockedMethod method;
     private final FencedDatabase database;
 
@@ -94,7 +90,9 @@ final class FencedCall implements CallGuard {
     @Override
     public void methodReturned() {
         if (!hadFencedTransaction) {
-            method.log().warnOnce(NOTHING_FENCED);
+            throw new IllegalStateException(LockedMethod.describe(method.method()) + " has fenced = true, but ran no"
+                    + " read-write transaction on the fenced database, so any writes have committed unchecked; give"
+                    + " the method a read-write @Transactional");
         }
     }
 
