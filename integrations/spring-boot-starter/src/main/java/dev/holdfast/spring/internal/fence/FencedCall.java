@@ -1,5 +1,6 @@
 package dev.holdfast.spring.internal.fence;
 
+import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.spring.internal.OptionalLibraries;
@@ -8,13 +9,19 @@ import dev.holdfast.spring.internal.scope.CallGuard;
 import dev.holdfast.spring.internal.scope.LockScope;
 import dev.holdfast.spring.internal.scope.OpenTransaction;
 import dev.holdfast.spring.internal.transaction.PersistenceContexts;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.springframework.core.NestedExceptionUtils;
+import org.springframework.dao.DataAccessException;
+import org.springframework.transaction.TransactionException;
 
 /** Claims the fences of one call, and verifies them before each of its commits. */
 final class FencedCall implements CallGuard {
+    private static final String SERIALIZATION_FAILURE = "40001";
+
     private final LockedMethod method;
     private final FencedDatabase database;
 
@@ -93,6 +100,23 @@ final class FencedCall implements CallGuard {
             throw new IllegalStateException(LockedMethod.describe(method.method()) + " has fenced = true, but ran no"
                     + " read-write transaction on the fenced database, so any writes have committed unchecked; give"
                     + " the method a read-write @Transactional");
+        }
+    }
+
+    /** On Galera, a claim on another node does not wait for a verified transaction, but fails its commit. */
+    @Override
+    public void methodFailed(RuntimeException failure) {
+        if ((failure instanceof DataAccessException || failure instanceof TransactionException)
+                && NestedExceptionUtils.getMostSpecificCause(failure) instanceof SQLException cause
+                && SERIALIZATION_FAILURE.equals(cause.getSQLState())) {
+            try {
+                owners.forEach(FencedOwner::verifyAgain);
+            } catch (LeaseLostException loss) {
+                loss.addSuppressed(failure);
+                throw loss;
+            } catch (RuntimeException unanswered) {
+                failure.addSuppressed(unanswered);
+            }
         }
     }
 

@@ -101,6 +101,13 @@ final class FencedOwner extends CallOwner {
         }
     }
 
+    /** Throws if a committed claim that has passed a check is gone now. */
+    void verifyAgain() {
+        if (lastVerified != null && state instanceof Committed committed) {
+            committed.fence().inTransaction(connection -> {});
+        }
+    }
+
     /**
      * An uncommitted claim cannot protect a second transaction. If the first rolled back, the previous holder's claim
      * would return, and that holder could overwrite what the second had committed.

@@ -33,7 +33,11 @@ public interface CallGuard {
         return true;
     }
 
+    /** Runs after the method has returned, and throws if the guard has not protected it. */
     default void methodReturned() {}
+
+    /** Runs after the method or its commit has failed, and throws if a lost lease explains the failure. */
+    default void methodFailed(RuntimeException failure) {}
 
     /** Runs after the method and its transactions have ended, and their locks have been released. */
     default void scopeEnded(LockScope scope) {}
