@@ -1,8 +1,8 @@
 package dev.holdfast.compatibility;
 
-import static dev.holdfast.compatibility.EntryPointsTest.Result.ROLLED_BACK;
 import static dev.holdfast.compatibility.EntryPointsTest.Result.LOST;
 import static dev.holdfast.compatibility.EntryPointsTest.Result.RETURNS;
+import static dev.holdfast.compatibility.EntryPointsTest.Result.ROLLED_BACK;
 import static dev.holdfast.compatibility.EntryPointsTest.Work.FINISHES;
 import static dev.holdfast.compatibility.EntryPointsTest.Work.STOPS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -119,12 +119,14 @@ class EntryPointsTest {
                 new EntryPoint("@ group", LOST, LOST, FINISHES, t -> t.bean.group(t::block)),
                 new EntryPoint("@ permit", LOST, LOST, FINISHES, t -> t.bean.permit(t::block)),
                 new EntryPoint("@ transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, t -> t.bean.transaction(t::block)),
-                new EntryPoint("@ caller's transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, EntryPointsTest::inTransaction),
+                new EntryPoint(
+                        "@ caller's transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, EntryPointsTest::inTransaction),
                 new EntryPoint("@ future", LOST, LOST, FINISHES, t -> await(t.bean.future(t::begin))),
                 new EntryPoint("@ completed future", LOST, LOST, FINISHES, EntryPointsTest::completedFuture),
                 new EntryPoint("@ Mono", LOST, LOST, STOPS, t -> await(t.bean.mono(t.mono))),
                 new EntryPoint("@ Mono, finish", LOST, LOST, FINISHES, t -> await(t.bean.finishing(t.mono))),
-                new EntryPoint("@ Mono, transaction", ROLLED_BACK, ROLLED_BACK, STOPS, t -> await(t.bean.transaction(t.mono))),
+                new EntryPoint(
+                        "@ Mono, transaction", ROLLED_BACK, ROLLED_BACK, STOPS, t -> await(t.bean.transaction(t.mono))),
                 new EntryPoint("@ Flux", LOST, LOST, STOPS, t -> await(t.bean.flux(t.mono))),
                 new EntryPoint("ShedLock", RETURNS, RETURNS, FINISHES, EntryPointsTest::shedLock),
                 new EntryPoint("Spring Integration", LOST, LOST, FINISHES, EntryPointsTest::lockRegistry),

@@ -39,6 +39,8 @@ class ItemController {
     /** Only a sale that has rolled back may be retried. */
     @ExceptionHandler
     ResponseEntity<Void> leaseLost(LeaseLostException loss) {
-        return loss.isRolledBack() ? notLocked() : ResponseEntity.internalServerError().build();
+        return loss.isRolledBack()
+                ? notLocked()
+                : ResponseEntity.internalServerError().build();
     }
 }

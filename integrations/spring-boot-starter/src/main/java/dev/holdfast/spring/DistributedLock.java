@@ -25,10 +25,6 @@ import java.lang.annotation.Target;
  * {@link #fenced}, which needs one table, the database rejects the commit of a holder that another has overtaken.
  * {@link CurrentLock} gives the method its lease and fencing token.
  *
- * <p><b>Annotate the outermost transactional method, and name every lock there.</b> At {@code REPEATABLE READ}, MySQL's default, a caller's
- * transaction that has read anything shows the method the data from before the lock. The method can then lose updates,
- * even with {@code fenced}.
- *
  * <p><b>Setup.</b> Add {@code holdfast-spring-boot-starter} and one provider to your build, and name the lock server in
  * a property, such as {@code holdfast.uri=redis://localhost:6379}. Tests can use {@code holdfast.uri=memory:}. As with
  * {@code @Transactional}, calls on {@code this} bypass the annotation.
@@ -51,15 +47,15 @@ import java.lang.annotation.Target;
  * from each instance's start. The lock does not record ticks, so a failed tick is not repeated, and a tick can run twice
  * if the lock ends early.
  *
- * <p><b>Read under the lock.</b> Saving a JPA entity that was loaded before the lock overwrites other holders' updates,
- * even with {@code fenced}. Set {@code spring.jpa.open-in-view=false}, call the method outside a transaction, and pass
- * it IDs instead of entities.
+ * <p><b>Older reads.</b> The call throws {@link IllegalStateException} if it would take a new lock in a caller's
+ * transaction that has used a table at {@code REPEATABLE READ}, MySQL's default. Run that transaction at {@code
+ * READ_COMMITTED}. A transaction rolls back if it relies on a Hibernate entity that has changed between its loading and
+ * the lock.
  *
  * <p><b>Transactions.</b> The lock is acquired before the method's transaction begins. It is released when the method
  * has returned, the transactions that it ran in have completed, and any returned {@code CompletionStage} has completed.
- * If a loss is found before a commit, the transaction rolls back and the call throws {@link LeaseLostException}. If it
- * is found later, even by the release, the exception has {@link LeaseLostException#isCommitted()} set, and a retry
- * would repeat the work.
+ * The server confirms the lease before each commit. After a loss, the transaction rolls back and the call throws {@link
+ * LeaseLostException}. A loss after the last commit is only logged and counted.
  *
  * <p><b>Nested calls.</b> Nested annotated calls are reentrant. A synchronous method also shares its lock with its
  * thread's {@code reentrant()} requests and {@code asLock} views.
@@ -106,10 +102,6 @@ public @interface DistributedLock {
      * CREATE TABLE IF NOT EXISTS holdfast_fence (
      *     lock_key VARCHAR(64) NOT NULL PRIMARY KEY, claim_id VARCHAR(100) NOT NULL);
      * </pre>
-     *
-     * <p>By default, a call that has lost its lock throws even if the database has verified and committed its work; see
-     * {@link LeaseLostException#isCommitted()}. With {@code holdfast.fence.loss-after-commit=log}, a call whose
-     * read-write transactions were all verified returns normally instead.
      */
     boolean fenced() default false;
 
