@@ -36,8 +36,8 @@ class FencedShopIT {
                     jdbc.execute("CREATE TABLE item (id BIGINT PRIMARY KEY, stock INT)");
                     jdbc.update("INSERT INTO item VALUES (1, ?)", STOCK);
 
-                    new Trial("unfenced", first, second, redis, jdbc).assertEachFaultLoses(1);
-                    new Trial("fenced", first, second, redis, jdbc).assertEachFaultLoses(0);
+                    new Trial("unfenced", first, second, redis, jdbc).assertEachLateFaultLoses(1);
+                    new Trial("fenced", first, second, redis, jdbc).assertEachLateFaultLoses(0);
                     assertThat(jdbc.queryForList("SELECT * FROM holdfast_fence"))
                             .isEmpty();
                 }
@@ -48,11 +48,12 @@ class FencedShopIT {
     /** Each fault makes two sales overlap, and returns how many committed sales the stock does not show. */
     private record Trial(
             String method, ShopInstance first, ShopInstance second, RedisSentinels redis, JdbcTemplate jdbc) {
-        void assertEachFaultLoses(int sales) throws Exception {
-            assertThat(emptiedRedis()).as("%s, emptied Redis", method).isEqualTo(sales);
+        /** The check before the commit finds an earlier fault even without a fence. */
+        void assertEachLateFaultLoses(int sales) throws Exception {
+            assertThat(emptiedRedis()).as("%s, emptied Redis", method).isZero();
             assertThat(stopBeforeCheck())
                     .as("%s, stop before the check", method)
-                    .isEqualTo(sales);
+                    .isZero();
             assertThat(stopAfterCheck()).as("%s, stop after the check", method).isEqualTo(sales);
             assertThat(failover()).as("%s, failover", method).isEqualTo(sales);
         }

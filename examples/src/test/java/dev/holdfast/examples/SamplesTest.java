@@ -61,6 +61,7 @@ class SamplesTest {
             import org.springframework.http.HttpStatus;
             import org.springframework.jdbc.core.JdbcTemplate;
             import org.springframework.scheduling.annotation.Scheduled;
+            import org.springframework.transaction.annotation.Isolation;
             import org.springframework.transaction.annotation.Transactional;
             import org.springframework.web.bind.annotation.*;
             import com.mongodb.client.*;

@@ -154,7 +154,7 @@ class FenceGaleraIT {
                         .cause()
                         .isInstanceOfSatisfying(
                                 LeaseLostException.class,
-                                loss -> assertThat(loss.isCommitted()).isFalse());
+                                loss -> assertThat(loss.isRolledBack()).isTrue());
                 fence.inTransaction(Seller::sell);
             } finally {
                 claimed.complete(null);
