@@ -52,7 +52,7 @@ class ExemptTransactionsTest {
     }
 
     private boolean isKept(Lock lock) {
-        lock.lock();
+        assertThat(lock.tryLock()).isTrue();
         lock.unlock();
         try {
             return !locks.heldLocks().orElseThrow().isEmpty();

@@ -48,11 +48,6 @@ class Calls {
         work.run();
     }
 
-    @DistributedLock(name = "item", shared = true)
-    public void shared(Work work) throws Exception {
-        work.run();
-    }
-
     @DistributedLock(name = "item", fenced = true)
     public void fenced(Work work) throws Exception {
         work.run();

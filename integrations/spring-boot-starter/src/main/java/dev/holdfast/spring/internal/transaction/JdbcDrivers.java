@@ -3,9 +3,12 @@ package dev.holdfast.spring.internal.transaction;
 import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Properties;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.jdbc.datasource.ConnectionProxy;
 import org.springframework.util.ClassUtils;
@@ -16,18 +19,28 @@ import org.springframework.util.ReflectionUtils;
  * table. Each response of the server carries that status. A statement to find it could begin or abort the transaction.
  */
 final class JdbcDrivers {
+    private static final String CONNECTOR_J = "com.mysql.cj.jdbc.JdbcConnection";
+
     /** A flag of the MySQL protocol. */
     private static final int SERVER_STATUS_IN_TRANS = 1;
 
     /** The getters that lead from a driver's connection to its status, and the test of that status. */
-    private record Driver(Class<?> connection, List<Method> getters, Predicate<Object> inTransaction) {}
+    private record Driver(Class<?> connection, List<Method> getters, Predicate<Object> inTransaction) {
+        boolean isInTransaction(Connection unwrapped) {
+            Object value = unwrapped;
+            for (Method getter : getters) {
+                value = value == null ? null : ReflectionUtils.invokeMethod(getter, value);
+            }
+            return value != null && inTransaction.test(value);
+        }
+    }
 
     private final List<Driver> drivers = new ArrayList<>();
 
     JdbcDrivers(@Nullable ClassLoader loader) {
         add(
                 loader,
-                "com.mysql.cj.jdbc.JdbcConnection",
+                CONNECTOR_J,
                 List.of("getSession", "getServerSession", "inTransactionOnServer"),
                 Boolean.TRUE::equals);
         add(
@@ -67,14 +80,32 @@ final class JdbcDrivers {
         for (Driver driver : drivers) {
             if (connection.isWrapperFor(driver.connection())) {
                 Connection unwrapped = (Connection) connection.unwrap(driver.connection());
-                Object value = unwrapped;
-                for (Method getter : driver.getters()) {
-                    value = value == null ? null : ReflectionUtils.invokeMethod(getter, value);
-                }
-                return value != null && driver.inTransaction().test(value) ? unwrapped : null;
+                return driver.isInTransaction(unwrapped)
+                                || (mayHaveLostStatus(driver, unwrapped) && askAgain(driver, unwrapped))
+                        ? unwrapped
+                        : null;
             }
         }
         return null;
+    }
+
+    /** Connector/J 8 clears the status when it closes a statement that was prepared on the server, which is not its default. */
+    private static boolean mayHaveLostStatus(Driver driver, Connection unwrapped) {
+        return driver.connection().getName().equals(CONNECTOR_J)
+                && ReflectionUtils.invokeMethod(ClassUtils.getMethod(driver.connection(), "getProperties"), unwrapped)
+                        instanceof Properties settings
+                && Stream.of("useServerPrepStmts", "useCursorFetch")
+                        .anyMatch(name -> settings.getProperty(name, "").matches("(?i)true|yes"));
+    }
+
+    /** On MySQL, a statement without a table neither begins a transaction nor aborts one. */
+    private static boolean askAgain(Driver driver, Connection unwrapped) {
+        try (Statement statement = unwrapped.createStatement()) {
+            statement.execute("DO 0");
+            return driver.isInTransaction(unwrapped);
+        } catch (SQLException busyWithAStreamedResult) {
+            return true;
+        }
     }
 
     /** Spring's lazy proxy tells only by its text that it has no connection. Other calls would make it choose its route. */

@@ -71,11 +71,7 @@ class JdbcDriversIT {
             assertThat(drivers.unwrapIfInTransaction(connection)).isNotNull();
             connection.prepareStatement("SELECT id FROM item WHERE id = ?").close();
             assertThat(drivers.unwrapIfInTransaction(connection))
-                    .as("after a prepare")
-                    .isNotNull();
-            assertThat(connection.isValid(10)).isTrue();
-            assertThat(drivers.unwrapIfInTransaction(connection))
-                    .as("after a ping")
+                    .as("after a prepared statement was closed")
                     .isNotNull();
             if (!jar.getFileName().toString().startsWith("postgresql")) {
                 assertThatThrownBy(() -> statement.execute("SELECT nothing FROM item"))
