@@ -11,6 +11,7 @@
  *   <li>{@code fence}: {@code fenced = true}. Only the configuration in this package refers to it.
  *   <li>{@code blocking} and {@code reactive}: the course of one call, and the span of a blocking acquisition.
  *   <li>{@code transaction}: the listener on Spring's transaction managers, {@code @Transactional}, and JPA.
+ *   <li>{@code entity}: the check of Hibernate's entities that were loaded before a lock.
  *   <li>{@code scope}: the locks that a thread's calls and transactions hold, and {@code CallGuard}, through which the
  *       fence joins a call.
  *   <li>{@code method}: the validated settings of each annotated method.

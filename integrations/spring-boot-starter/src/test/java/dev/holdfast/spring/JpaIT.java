@@ -38,6 +38,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.dao.DataIntegrityViolationException;
 import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.ObjectOptimisticLockingFailureException;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.UnexpectedRollbackException;
@@ -169,6 +170,10 @@ class JpaIT {
         @ExceptionHandler(LockTimeoutException.class)
         @ResponseStatus(HttpStatus.CONFLICT)
         void busy() {}
+
+        @ExceptionHandler(ObjectOptimisticLockingFailureException.class)
+        @ResponseStatus(HttpStatus.PRECONDITION_FAILED)
+        void stale() {}
     }
 
     @BeforeAll
@@ -333,20 +338,11 @@ class JpaIT {
     }
 
     @Test
-    void warnsOnceIfOpenInViewHasLoadedEntitiesBeforeTheLock() throws Exception {
-        try (LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
-            assertThat(post("loadFirst=false")).isEqualTo(200);
-            assertThat(warnings.messages()).isEmpty();
-
-            assertThat(post("loadFirst=true")).isEqualTo(200);
-            assertThat(stock()).as("the sale of 10 is overwritten").isEqualTo(98);
-            assertThat(post("loadFirst=true&refresh=true")).isEqualTo(200);
-            assertThat(stock()).as("a refresh keeps the sale of 10").isEqualTo(87);
-            assertThat(warnings.messages())
-                    .singleElement()
-                    .asString()
-                    .contains("Sales.sell", "spring.jpa.open-in-view=false");
-        }
+    void openInViewCannotCommitAnEntityFromBeforeTheLock() throws Exception {
+        assertThat(post("loadFirst=true")).isEqualTo(412);
+        assertThat(stock()).as("the sale of 10 is kept").isEqualTo(90);
+        assertThat(post("loadFirst=true&refresh=true")).isEqualTo(200);
+        assertThat(stock()).as("a refresh allows both sales").isEqualTo(79);
     }
 
     @Test

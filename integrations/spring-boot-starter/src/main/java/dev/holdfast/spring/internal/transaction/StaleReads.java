@@ -1,6 +1,7 @@
 package dev.holdfast.spring.internal.transaction;
 
 import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.entity.StaleEntities;
 import dev.holdfast.spring.internal.scope.OpenTransaction;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -41,6 +42,8 @@ public final class StaleReads {
                 List.copyOf(TransactionSynchronizationManager.getResourceMap().values())) {
             if (OptionalLibraries.MYBATIS && resource instanceof SqlSessionHolder holder) {
                 holder.getSqlSession().clearCache();
+            } else if (OptionalLibraries.HIBERNATE && !suspended.contains(resource)) {
+                StaleEntities.watch(resource, lock, underLock);
             }
         }
     }

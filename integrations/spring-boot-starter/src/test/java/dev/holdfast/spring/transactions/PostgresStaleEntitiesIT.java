@@ -1,0 +1,8 @@
+package dev.holdfast.spring.transactions;
+
+class PostgresStaleEntitiesIT extends StaleEntitiesContract {
+    @Override
+    Database startDatabase() {
+        return Database.postgres();
+    }
+}
