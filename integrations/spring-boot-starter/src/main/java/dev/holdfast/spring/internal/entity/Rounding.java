@@ -22,9 +22,8 @@ final class Rounding {
     static boolean couldStore(@Nullable Object sent, @Nullable Object stored) {
         if (sent instanceof BigDecimal given && stored instanceof BigDecimal kept) {
             // A column without a fixed scale returns whole numbers too, so 0 after 0.40 is a change.
-            return kept.scale() > 0
-                    ? given.setScale(kept.scale(), RoundingMode.HALF_UP).equals(kept)
-                    : given.compareTo(kept) == 0;
+            BigDecimal rounded = kept.scale() > 0 ? given.setScale(kept.scale(), RoundingMode.HALF_UP) : given;
+            return rounded.compareTo(kept) == 0;
         }
         if (sent instanceof Date given && stored instanceof Date kept) {
             return couldStore(instant(given), instant(kept));
