@@ -67,13 +67,18 @@ class NativeImageResourcesTest {
                     "tls",
                     "user"),
             "DataSourceSettings",
-            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"));
+            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"),
+            "JdbcDrivers",
+            List.of("useCursorFetch", "useServerPrepStmts"));
 
-    /** These pools are not on the class path, so their getters are listed here. */
-    private static final Map<String, List<String>> ABSENT_POOLS = Map.of(
+    /** These classes are not on the class path, so their getters are listed here. */
+    private static final Map<String, List<String>> ABSENT_CLASSES = Map.of(
             "com.mchange.v2.c3p0.ComboPooledDataSource", List.of("getProperties"),
             "io.micronaut.data.connection.jdbc.advice.DelegatingDataSource", List.of("getTargetDataSource"),
             "oracle.ucp.jdbc.PoolDataSourceImpl", List.of("getConnectionProperties"),
+            "org.hibernate.event.spi.AbstractEvent", List.of("getSession"),
+            "org.mariadb.jdbc.Connection", List.of("getContext"),
+            "org.mariadb.jdbc.client.Context", List.of("getServerStatus"),
             "org.vibur.dbcp.ViburDBCPDataSource", List.of("getDriverProperties"));
 
     private static final Map<String, List<Source>> SOURCES = new HashMap<>();
@@ -151,7 +156,7 @@ class NativeImageResourcesTest {
     @MethodSource("modules")
     void everyRegisteredMemberExists(String module) throws IOException {
         assertThat(hints(module))
-                .filteredOn(hint -> hint.hasMembers() && !ABSENT_POOLS.containsKey(hint.name()))
+                .filteredOn(hint -> hint.hasMembers() && !ABSENT_CLASSES.containsKey(hint.name()))
                 .allSatisfy(hint -> {
                     Class<?> type = hint.type();
                     assertThat(names(hint.fields()))
@@ -234,8 +239,8 @@ class NativeImageResourcesTest {
             members.addAll(names(methods));
             if (allPublicMethods) {
                 members.addAll(
-                        ABSENT_POOLS.containsKey(name)
-                                ? ABSENT_POOLS.get(name)
+                        ABSENT_CLASSES.containsKey(name)
+                                ? ABSENT_CLASSES.get(name)
                                 : Stream.of(type().getMethods())
                                         .map(Method::getName)
                                         .toList());

@@ -55,6 +55,9 @@ final class Instance implements AutoCloseable {
         context.getEnvironment().getPropertySources().addFirst(new MapPropertySource("test", setup.properties));
         setup.beans.accept(this);
         context.register(Transactions.class, HoldfastAutoConfiguration.class, Calls.class);
+        if (lockUri.startsWith("memory:")) {
+            context.register(Reader.class);
+        }
         context.refresh();
         locks = context.getBean(LockClient.class);
         calls = context.getBean(Calls.class);

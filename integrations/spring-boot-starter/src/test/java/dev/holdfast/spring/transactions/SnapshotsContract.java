@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.shedlock.HoldfastLockProvider;
-import dev.holdfast.spring.DistributedLock;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import java.sql.Connection;
@@ -184,19 +183,13 @@ abstract class SnapshotsContract extends TwoInstances {
         }));
     }
 
-    static class Reader {
-        @DistributedLock(name = "item", shared = true)
-        public void read() {}
-    }
-
     @Test
     void aReaderAndAMethodWithItsOwnTransactionAreAdmitted() throws Exception {
-        restart(setup -> setup.beans = setup.beans.andThen(instance -> instance.context.register(Reader.class)));
         app.calls.write(() -> {
             app.stock();
             rivalSells();
             app.calls.lockedSeparately(app::sell);
-            app.context.getBean(Reader.class).read();
+            app.context.getBean(Reader.class).read(app::stock);
         });
         assertSold(2);
     }

@@ -511,7 +511,7 @@ abstract class StaleEntitiesContract extends EntityFixture {
         withStaleItem(() -> {
             locked(() -> {});
             app.calls.write(this::item);
-            app.calls.shared(this::item);
+            app.context.getBean(Reader.class).read(this::item);
             app.calls.locked(List.of("ignored"), this::sell);
         });
         assertThat(rival.stock()).isEqualTo(9);

@@ -1,6 +1,6 @@
 package dev.holdfast.spring.transactions;
 
-class PostgresStaleEntitiesIT extends StaleEntitiesContract {
+class StaleEntitiesPostgresIT extends StaleEntitiesContract {
     @Override
     Database startDatabase() {
         return Database.postgres();

@@ -3,7 +3,7 @@ package dev.holdfast.spring.transactions;
 import org.junit.jupiter.api.Tag;
 
 @Tag("full")
-class MySqlStaleEntitiesIT extends StaleEntitiesContract {
+class StaleEntitiesMySqlIT extends StaleEntitiesContract {
     @Override
     Database startDatabase() {
         return Database.mysql();
