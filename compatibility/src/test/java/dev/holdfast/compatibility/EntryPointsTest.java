@@ -78,7 +78,7 @@ import reactor.core.publisher.Mono;
 @Timeout(60)
 @Execution(ExecutionMode.CONCURRENT)
 class EntryPointsTest {
-    /** What the caller gets: a normal return, or a {@link LeaseLostException} without or with committed work. */
+    /** What the caller gets: a normal return, or a {@link LeaseLostException} whose {@code isRolledBack()} is false or true. */
     enum Result {
         RETURNS,
         LOST,

@@ -66,9 +66,10 @@ class NonBlockingTest {
     @Test
     void acquiringReleasingAndCancellingDoNotBlockTheEventLoop() {
         new ApplicationContextRunner()
-                .withUserConfiguration(LockAnnotationConfiguration.class)
+                .withUserConfiguration(LockAnnotationConfiguration.class, ReactiveFixture.Transactions.class)
                 .withBean(LockClient.class, () -> client)
                 .withBean(ReactiveFixture.Service.class)
+                .withBean(ManualTransactions.class)
                 .run(context -> {
                     var service = context.getBean(ReactiveFixture.Service.class);
                     // The holders need the only event loop to finish, while the other calls wait for them.
@@ -81,6 +82,8 @@ class NonBlockingTest {
                                     .count()))
                             .isEqualTo(20);
                     assertThat(onEventLoop(service.<Integer>permit(lease -> work)))
+                            .isEqualTo(1);
+                    assertThat(onEventLoop(service.<Integer>transactional(lease -> work)))
                             .isEqualTo(1);
                     assertThat(violations).isEmpty();
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.testing.Wait;
@@ -147,14 +148,53 @@ class ReactiveTransactionsTest extends ReactiveFixture {
     }
 
     @Test
-    void aLossDuringTheCommitIsReportedAsCommitted() throws Exception {
+    void aLossDuringTheCommitReturnsTheResult() throws Exception {
         transactions.completion = new CompletableFuture<>();
-        CompletableFuture<Long> call =
-                service.transactional(ReactiveFixture::token).toFuture();
+        CompletableFuture<Lease> granted = new CompletableFuture<>();
+        CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
+        CompletableFuture<String> call = service.transactional(lease -> {
+                    granted.complete(lease);
+                    lease.onLost(loss::complete);
+                    return Mono.just("sold");
+                })
+                .toFuture();
         Wait.until("the commit has begun", () -> transactions.steps.contains("commit"));
-        clock.pause();
+        granted.get().reportLoss("a failover");
+        loss.get();
         transactions.completion.complete(null);
-        assertLoss(Mono.fromFuture(call), true);
+        assertThat(call.get()).isEqualTo("sold");
+    }
+
+    @Test
+    void aLossAfterTheCommitOfANestedCallReturnsTheResult() {
+        Mono<Long> call = service.mono(
+                "x", lease -> service.transactional(ReactiveFixture::token).flatMap(token -> revoke(lease)
+                        .thenReturn(token)));
+        assertThat(call.block()).isPositive();
+    }
+
+    @Test
+    void aRevokedHolderDoesNotCommit() {
+        assertLoss(service.transactional(this::revoke), false);
+        assertThat(transactions.steps).containsExactly("begin", "rollback");
+    }
+
+    @Test
+    void aRevokedHolderDoesNotCommitANestedCallOrItsCallersTransaction() throws Exception {
+        assertLoss(caller.transactional(service.mono("y", ReactiveFixture::token).then(service.mono("x", this::revoke))), false);
+        assertLoss(service.mono("y", y -> service.transactional(x -> revoke(y))), true);
+        Wait.until("both transactions have ended", () -> transactions.steps.size() == 4);
+        assertThat(transactions.steps).containsExactly("begin", "rollback", "begin", "rollback");
+    }
+
+    @Test
+    void aLossAfterAnInnerCommitIsNotReportedAsRolledBack() {
+        assertLoss(service.transactional(lease -> requiresNew.transactional(Mono.empty()).then(revoke(lease))), true);
+        assertThat(transactions.steps).containsExactly("begin", "begin", "commit", "rollback");
+    }
+
+    private Mono<Boolean> revoke(Lease lease) {
+        return Mono.fromCallable(() -> client.revoke(lease.name(), lease.id()));
     }
 
     @Test

@@ -49,7 +49,7 @@ public final class ReactiveLocking {
                     .switchIfEmpty(Mono.fromRunnable(() -> method.log().skipped(requests)))
                     .flatMapMany(granted -> scope.start() ? proceed(granted, granted.getArguments()) : Flux.never())
                     .takeUntilOther(scope.lost())
-                    .concatWith(Mono.fromRunnable(scope::ensureHeld))
+                    .concatWith(Mono.fromRunnable(scope::ensureHeldAfterWork))
                     // A subscriber's onErrorContinue would drop a failed acquisition, or a failed check before the
                     // commit.
                     .onErrorStop();

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
@@ -45,7 +46,14 @@ final class ReactiveScope {
     private final CompletableFuture<@Nullable Void> unused = new CompletableFuture<>();
 
     private volatile Mono<Void> released = Mono.empty();
+
+    /** Whether work may have taken effect, so that a retry could repeat it. */
     private volatile boolean committed;
+
+    private volatile boolean joinedWritingTransaction;
+    private volatile boolean committing;
+    private volatile boolean passedCommitCheck;
+    private volatile boolean stoppedByLoss;
     private boolean started;
     private boolean cancelled;
     private boolean ended;
@@ -161,9 +169,13 @@ final class ReactiveScope {
         return own != null ? own.lease() : parent == null ? null : parent.lease(name);
     }
 
-    /** Completes when a lease that this scope has acquired or reentered is lost. */
+    /**
+     * Completes when a lease that this scope has acquired or reentered is lost. Once the commit has begun, its check
+     * decides instead, because a cancellation could hide a successful commit from the caller.
+     */
     Mono<Void> lost() {
-        return lost.asMono();
+        return lost.asMono()
+                .then(Mono.defer(() -> committing ? Mono.never() : Mono.fromRunnable(() -> stoppedByLoss = true)));
     }
 
     /** Completes at the end of the annotated subscription inside which the transaction began, if there is one. */
@@ -178,10 +190,26 @@ final class ReactiveScope {
         }
     }
 
+    /** Returns the holds of this call and the enclosing ones. */
+    Stream<Map.Entry<Key, Hold>> allHolds() {
+        return Stream.concat(holds.entrySet().stream(), parent == null ? Stream.empty() : parent.allHolds());
+    }
+
+    /** A commit has had its own check, so an exception after finished work could only cause a repetition. */
+    private boolean reportsLoss() {
+        return !passedCommitCheck || stoppedByLoss;
+    }
+
+    void ensureHeldAfterWork() {
+        if (reportsLoss()) {
+            ensureHeld();
+        }
+    }
+
     /** Throws for a lost lease, but not for a released one. Only the release finds a loss since the last renewal. */
     void ensureNotLost() {
         for (Hold hold : holds.values()) {
-            if (hold.lease().state() == LeaseState.LOST) {
+            if (reportsLoss() && hold.lease().state() == LeaseState.LOST) {
                 hold.lease().ensureHeld();
             }
         }
@@ -218,24 +246,49 @@ final class ReactiveScope {
         if (ended) {
             return false;
         }
+        committing = false;
         ensureHeld();
-        if (!OptionalLibraries.TRANSACTIONS || !ReactiveTransactions.join(this, context)) {
-            commit();
+        if (OptionalLibraries.TRANSACTIONS && ReactiveTransactions.join(this, context)) {
+            joinedWritingTransaction = true;
+        } else {
+            markCommitted();
         }
         return retain();
     }
 
-    /** Checks the leases, and records that the work under them can no longer be rolled back. */
-    synchronized void commit() {
-        ensureHeld();
-        if (parent != null) {
-            parent.commit();
-        }
+    /** Records that a rollback may not undo all work under the locks. */
+    void markCommitted() {
         committed = true;
+        if (parent != null) {
+            parent.markCommitted();
+        }
     }
 
+    boolean isCommitted() {
+        return committed;
+    }
+
+    void beginCommit() {
+        committing = true;
+    }
+
+    /** Records that a read-write transaction has passed its check, and is about to commit. */
+    void passCommitCheck() {
+        committed = true;
+        passedCommitCheck = true;
+        if (parent != null) {
+            parent.passCommitCheck();
+        }
+    }
+
+    /** Returns the loss, marked with what is known about the work in this scope. */
     synchronized LeaseLostException withOutcome(LeaseLostException loss) {
-        return committed ? loss.asCommitted() : loss;
+        if (committed) {
+            return loss.asCommitted();
+        }
+        // A caller's transaction is still open, but cannot commit with a lost lease.
+        boolean rolledBack = !started || (joinedWritingTransaction && (!inTransaction || !isHeld()));
+        return rolledBack ? loss.asRolledBack() : loss;
     }
 
     /** Ends the subscription. The later calls of a transaction may reenter the locks that no running work needs. */

@@ -1,7 +1,13 @@
 package dev.holdfast.spring.internal.reactive;
 
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockClient;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.springframework.core.Ordered;
@@ -11,6 +17,7 @@ import org.springframework.transaction.reactive.TransactionSynchronizationManage
 import reactor.core.Disposable;
 import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import reactor.util.context.ContextView;
 
 /**
@@ -22,12 +29,14 @@ import reactor.util.context.ContextView;
  */
 final class ReactiveTransactions implements TransactionSynchronization, Ordered {
     private final ReactiveScope scope;
+    private final TransactionSynchronizationManager manager;
     private final AtomicBoolean released = new AtomicBoolean();
     private volatile boolean committing;
     private volatile Disposable suspension = Disposables.disposed();
 
-    private ReactiveTransactions(ReactiveScope scope) {
+    private ReactiveTransactions(ReactiveScope scope, TransactionSynchronizationManager manager) {
         this.scope = scope;
+        this.manager = manager;
     }
 
     static boolean isActive(ContextView context) {
@@ -46,7 +55,7 @@ final class ReactiveTransactions implements TransactionSynchronization, Ordered 
             if (!manager.isSynchronizationActive() || !manager.isActualTransactionActive()) {
                 return false;
             }
-            manager.registerSynchronization(new ReactiveTransactions(scope));
+            manager.registerSynchronization(new ReactiveTransactions(scope, manager));
             return scope.retain() && !manager.isCurrentTransactionReadOnly();
         }
     }
@@ -73,6 +82,8 @@ final class ReactiveTransactions implements TransactionSynchronization, Ordered 
     @Override
     public Mono<Void> suspend() {
         if (!committing) {
+            // The work that runs meanwhile can commit unseen.
+            scope.markCommitted();
             suspension = scope.endAroundTransaction().subscribe(null, null, () -> {
                 var unused = release();
             });
@@ -86,10 +97,46 @@ final class ReactiveTransactions implements TransactionSynchronization, Ordered 
         return Mono.empty();
     }
 
+    /** The first synchronization of a read-write transaction checks all its scopes, so that they share one wait. */
     @Override
     public Mono<Void> beforeCommit(boolean readOnly) {
+        if (readOnly) {
+            committing = true;
+            return Mono.<Void>fromRunnable(scope::ensureHeldAfterWork)
+                    .onErrorMap(LeaseLostException.class, scope::withOutcome);
+        }
+        return Mono.defer(() -> {
+            if (committing) {
+                return Mono.empty();
+            }
+            List<ReactiveScope> scopes = manager.getSynchronizations().stream()
+                    .filter(ReactiveTransactions.class::isInstance)
+                    .map(each -> ((ReactiveTransactions) each).beginCommit())
+                    .toList();
+            return Mono.<Void>fromRunnable(() -> confirm(scopes)).subscribeOn(Schedulers.boundedElastic());
+        });
+    }
+
+    private ReactiveScope beginCommit() {
         committing = true;
-        return Mono.<Void>fromRunnable(scope::commit).onErrorMap(LeaseLostException.class, scope::withOutcome);
+        scope.beginCommit();
+        return scope;
+    }
+
+    /** Asks the servers for the leases, which blocks, and then checks them. */
+    private static void confirm(List<ReactiveScope> scopes) {
+        Map<LockClient, Set<Lease>> leases = new HashMap<>();
+        scopes.stream()
+                .flatMap(ReactiveScope::allHolds)
+                .forEach(hold -> leases.computeIfAbsent(hold.getKey().client(), client -> new HashSet<>())
+                        .add(hold.getValue().lease()));
+        leases.forEach(LockClient::confirm);
+        try {
+            scopes.forEach(ReactiveScope::ensureHeld);
+        } catch (LeaseLostException loss) {
+            throw scopes.stream().anyMatch(ReactiveScope::isCommitted) ? loss.asCommitted() : loss.asRolledBack();
+        }
+        scopes.forEach(ReactiveScope::passCommitCheck);
     }
 
     /** Runs before the other synchronizations, because Spring skips all remaining callbacks if one of them fails. */
