@@ -109,6 +109,8 @@ class EntryPointsTest {
     static Stream<EntryPoint> entryPoints() {
         return Stream.of(
                 new EntryPoint("run", LOST, LOST, FINISHES, t -> t.client.run(t.request, lease -> t.block())),
+                new EntryPoint(
+                        "run in a transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, EntryPointsTest::runInTransaction),
                 new EntryPoint("acquire", RETURNS, RETURNS, FINISHES, EntryPointsTest::acquire),
                 new EntryPoint("acquireAll", RETURNS, RETURNS, FINISHES, EntryPointsTest::acquireAll),
                 new EntryPoint("asLock", LOST, LOST, FINISHES, t -> t.lock(t.client.asLock(t.request))),
@@ -346,6 +348,17 @@ class EntryPointsTest {
     private void inTransaction() {
         bean.withoutLock(() -> {
             bean.blocking(() -> {});
+            block();
+        });
+    }
+
+    private void runInTransaction() {
+        bean.withoutLock(() -> {
+            try {
+                client.run(request, lease -> {});
+            } catch (InterruptedException e) {
+                throw new AssertionError(e);
+            }
             block();
         });
     }

@@ -168,8 +168,9 @@ class ReactiveTransactionsTest extends ReactiveFixture {
     @Test
     void aLossAfterTheCommitOfANestedCallReturnsTheResult() {
         Mono<Long> call = service.mono(
-                "x", lease -> service.transactional(ReactiveFixture::token).flatMap(token -> revoke(lease)
-                        .thenReturn(token)));
+                "x",
+                lease -> service.transactional(ReactiveFixture::token)
+                        .flatMap(token -> revoke(lease).thenReturn(token)));
         assertThat(call.block()).isPositive();
     }
 
@@ -181,7 +182,9 @@ class ReactiveTransactionsTest extends ReactiveFixture {
 
     @Test
     void aRevokedHolderDoesNotCommitANestedCallOrItsCallersTransaction() throws Exception {
-        assertLoss(caller.transactional(service.mono("y", ReactiveFixture::token).then(service.mono("x", this::revoke))), false);
+        assertLoss(
+                caller.transactional(service.mono("y", ReactiveFixture::token).then(service.mono("x", this::revoke))),
+                false);
         assertLoss(service.mono("y", y -> service.transactional(x -> revoke(y))), true);
         Wait.until("both transactions have ended", () -> transactions.steps.size() == 4);
         assertThat(transactions.steps).containsExactly("begin", "rollback", "begin", "rollback");
@@ -189,7 +192,10 @@ class ReactiveTransactionsTest extends ReactiveFixture {
 
     @Test
     void aLossAfterAnInnerCommitIsNotReportedAsRolledBack() {
-        assertLoss(service.transactional(lease -> requiresNew.transactional(Mono.empty()).then(revoke(lease))), true);
+        assertLoss(
+                service.transactional(
+                        lease -> requiresNew.transactional(Mono.empty()).then(revoke(lease))),
+                true);
         assertThat(transactions.steps).containsExactly("begin", "begin", "commit", "rollback");
     }
 

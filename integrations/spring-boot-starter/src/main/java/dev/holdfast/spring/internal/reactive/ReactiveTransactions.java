@@ -1,7 +1,7 @@
 package dev.holdfast.spring.internal.reactive;
 
-import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import java.util.HashMap;
 import java.util.HashSet;
