@@ -73,6 +73,8 @@ class NativeImageResourcesTest {
 
     /** These classes are not on the class path, so their getters are listed here. */
     private static final Map<String, List<String>> ABSENT_CLASSES = Map.of(
+            "com.baomidou.dynamic.datasource.annotation.DSTransactional", List.of("propagation"),
+            "com.baomidou.dynamic.datasource.tx.TransactionContext", List.of("getXID"),
             "com.mchange.v2.c3p0.ComboPooledDataSource", List.of("getProperties"),
             "io.micronaut.data.connection.jdbc.advice.DelegatingDataSource", List.of("getTargetDataSource"),
             "oracle.ucp.jdbc.PoolDataSourceImpl", List.of("getConnectionProperties"),

@@ -79,8 +79,9 @@ class OptionalLibrariesTest {
         "Plain, micrometer|spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
         "Plain, spring-(jdbc|orm)|jakarta.persistence|hibernate|mybatis",
         "Reactive, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|kotlin",
+        "Reactive, spring-(r2dbc|data-redis)|r2dbc|lettuce|dynamic-datasource|hibernate",
         "InTransaction, spring-orm|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
-        "InTransaction, hibernate"
+        "InTransaction, dynamic-datasource|hibernate"
     })
     void locksWithout(String application, String jars) throws Exception {
         Pattern absent = Pattern.compile(jars);

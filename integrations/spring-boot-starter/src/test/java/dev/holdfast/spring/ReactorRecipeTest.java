@@ -18,7 +18,7 @@ import reactor.util.context.Context;
 
 /** Runs the Reactor recipe of docs/reactor-and-kotlin.md. */
 class ReactorRecipeTest extends ReactiveFixture {
-    private static final LockRequest X = LockRequest.of("x").waitForever();
+    private static final String X = "x";
 
     private final ReactorLocks locks = context.getBean(ReactorLocks.class);
     private final CompletableFuture<Lease> started = new CompletableFuture<>();
@@ -46,17 +46,21 @@ class ReactorRecipeTest extends ReactiveFixture {
     }
 
     @Test
-    void aCancellationStopsTheWorkAndReleasesTheLock() throws Exception {
-        Disposable call = locks.withLock(X, this::endlessWork).subscribe();
-        assertThat(started.get().isHeld()).isTrue();
+    void aCancellationLetsTheWorkFinishUnderTheLock() throws Exception {
+        CompletableFuture<Void> work = new CompletableFuture<>();
+        Disposable call = locks.withLock(X, lease -> Mono.fromFuture(work)).subscribe();
+        Wait.until("the work has begun", () -> work.getNumberOfDependents() > 0);
         call.dispose();
-        Wait.until("the work is cancelled", cancelled::get);
+        assertStaysHeld("x");
+        assertThat(work.complete(null)).isTrue();
         awaitFree("x");
     }
 
     @Test
     void aCancelledWaiterNeverRuns() throws Exception {
-        client.run(X, held -> locks.withLock(X, this::endlessWork).subscribe().dispose());
+        client.run(
+                LockRequest.of(X),
+                held -> locks.withLock(X, this::endlessWork).subscribe().dispose());
         assertThat(locks.withLock(X, ReactiveFixture::token).block()).isPositive();
         assertThat(started).isNotDone();
     }

@@ -56,6 +56,9 @@ class CoroutineCases : AutoCloseable {
         @Transactional
         @DistributedLock(name = ["sku:1"])
         open suspend fun transactional(work: suspend () -> Unit) = work()
+
+        @Transactional
+        open suspend fun withoutLock(work: suspend () -> Unit) = work()
     }
 
     open class SkippedValue {
@@ -82,7 +85,7 @@ class CoroutineCases : AutoCloseable {
         registerBean(LockClient::class.java, Supplier { client })
         // These Java classes are package-private.
         register(Class.forName("dev.holdfast.spring.LockAnnotationConfiguration"))
-        register(Class.forName("dev.holdfast.spring.ManualTransactions"), bean)
+        register(Class.forName("dev.holdfast.spring.ManualTransactions"), CoroutineLocks::class.java, bean)
         refresh()
     }
 
@@ -223,6 +226,15 @@ class CoroutineCases : AutoCloseable {
         val outcome = runCatching { service.locked(1) { client.revoke("sku:1", CurrentLock.lease().id()) } }
         assertThat(outcome.exceptionOrNull())
             .isInstanceOfSatisfying(LeaseLostException::class.java) { assertThat(it.isRolledBack).isFalse() }
+    }
+
+    fun theCallersTransactionKeepsTheLockOfTheRecipe() = test {
+        service.withoutLock {
+            val lease = context.getBean(CoroutineLocks::class.java).withLock("sku:1") { it }
+            assertThat(client.tryAcquire(sku.waitUpTo(Duration.ofMillis(50)))).isEmpty()
+            assertThat(lease.isHeld).isTrue()
+        }
+        assertThat(client.tryAcquire(sku)).isPresent()
     }
 
     fun callCanReturnNull() {

@@ -7,6 +7,7 @@ import dev.holdfast.spring.internal.method.MethodSignature;
 import dev.holdfast.spring.internal.reactive.ReactiveLocking;
 import dev.holdfast.spring.internal.transaction.CallerTransactions;
 import java.lang.reflect.Method;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.Advisor;
@@ -24,10 +25,12 @@ import org.springframework.util.ReflectionUtils;
 public final class ReactiveAdvisors implements SmartInstantiationAwareBeanPostProcessor {
     private final LockedMethods methods;
     private final BeanFactory beans;
+    private final Predicate<String> ignoredByTransactions;
 
-    public ReactiveAdvisors(LockedMethods methods, BeanFactory beans) {
+    public ReactiveAdvisors(LockedMethods methods, BeanFactory beans, Predicate<String> ignoredByTransactions) {
         this.methods = methods;
         this.beans = beans;
+        this.ignoredByTransactions = ignoredByTransactions;
     }
 
     @Override
@@ -41,7 +44,7 @@ public final class ReactiveAdvisors implements SmartInstantiationAwareBeanPostPr
                 && Stream.of(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() instanceof LockInterceptor)
                 && Stream.of(proxy.getAdvisors()).noneMatch(Innermost.class::isInstance)) {
             Class<?> type = AopUtils.getTargetClass(bean);
-            Innermost innermost = new Innermost(methods);
+            Innermost innermost = new Innermost(methods, ignoredByTransactions);
             Method[] reactive = ReflectionUtils.getUniqueDeclaredMethods(
                     type, ReflectionUtils.USER_DECLARED_METHODS.and(method -> innermost.matches(method, type)));
             if (reactive.length > 0) {
@@ -67,8 +70,8 @@ public final class ReactiveAdvisors implements SmartInstantiationAwareBeanPostPr
 
     @SuppressWarnings("serial")
     private static final class Innermost extends StaticMethodMatcherPointcutAdvisor {
-        Innermost(LockedMethods methods) {
-            super((MethodInterceptor) call -> ReactiveLocking.run(methods.get(call), call));
+        Innermost(LockedMethods methods, Predicate<String> ignoredByTransactions) {
+            super((MethodInterceptor) call -> ReactiveLocking.run(methods.get(call), call, ignoredByTransactions));
         }
 
         /** Validates nothing, because the type can be a JDK proxy with final methods, such as a repository's. */

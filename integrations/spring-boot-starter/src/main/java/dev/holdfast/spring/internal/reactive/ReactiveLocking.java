@@ -7,6 +7,7 @@ import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -98,14 +99,14 @@ public final class ReactiveLocking {
     }
 
     /** Returns a publisher that calls the target method, and keeps the locks while the method or its coroutine runs. */
-    public static Object run(LockedMethod method, MethodInvocation call) {
+    public static Object run(LockedMethod method, MethodInvocation call, Predicate<String> ignoredByTransactions) {
         return asDeclared(method, Flux.deferContextual(context -> {
             ReactiveScope scope = context.getOrDefault(ReactiveScope.class, null);
             if (scope == null) {
                 // Advice such as @Cacheable(sync = true) subscribes without the context. The locks are held anyway.
                 return proceed(call, call.getArguments());
             }
-            if (!scope.enter(context)) {
+            if (!scope.enter(context, ignoredByTransactions)) {
                 return Flux.never(); // The subscription has been cancelled.
             }
             CompletableFuture<@Nullable Void> stopped = new CompletableFuture<>();

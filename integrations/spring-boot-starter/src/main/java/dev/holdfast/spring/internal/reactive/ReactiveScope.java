@@ -10,9 +10,12 @@ import dev.holdfast.spring.internal.OptionalLibraries;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.Disposable;
@@ -44,6 +47,9 @@ final class ReactiveScope {
 
     /** The stage of every {@code callAsync} body of this scope. */
     private final CompletableFuture<@Nullable Void> unused = new CompletableFuture<>();
+
+    /** The new exclusive locks for which the caller's transaction has not been checked yet. */
+    private final Queue<String> newLocks = new ConcurrentLinkedQueue<>();
 
     private volatile Mono<Void> released = Mono.empty();
 
@@ -105,6 +111,9 @@ final class ReactiveScope {
                 if (inTransaction && lease.isShared()) {
                     // A second lease for this transaction could wait behind a writer that waits for this one.
                     kept.put(key, hold);
+                }
+                if (inTransaction && !lease.isShared() && method.permits() == 1) {
+                    newLocks.add(key.name());
                 }
                 lease.onLost(loss -> leaseLost.tryEmitEmpty());
                 granted.success();
@@ -242,12 +251,19 @@ final class ReactiveScope {
      * Adds the method as a user, unless the subscription has ended. A caller's transaction completes only after that
      * end, so the monitor keeps the scope from joining a transaction that would never release it.
      */
-    synchronized boolean enter(ContextView context) {
+    synchronized boolean enter(ContextView context, Predicate<String> ignoredByTransactions) {
         if (ended) {
             return false;
         }
         committing = false;
         ensureHeld();
+        if (OptionalLibraries.R2DBC) {
+            newLocks.stream()
+                    .filter(ignoredByTransactions.negate())
+                    .findFirst()
+                    .ifPresent(name -> R2dbcSnapshots.requireNone(name, context));
+            newLocks.clear();
+        }
         if (OptionalLibraries.TRANSACTIONS && ReactiveTransactions.join(this, context)) {
             joinedWritingTransaction = true;
         } else {

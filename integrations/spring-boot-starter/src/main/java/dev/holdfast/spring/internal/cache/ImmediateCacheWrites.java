@@ -1,0 +1,59 @@
+package dev.holdfast.spring.internal.cache;
+
+import io.netty.util.concurrent.FastThreadLocalThread;
+import java.lang.reflect.Proxy;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.data.redis.cache.CacheStatisticsCollector;
+import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * Makes the caches of a {@link RedisCacheManager} wait for their writes and evictions, on every thread that may block.
+ *
+ * <p>With Lettuce, Spring Data Redis 4 writes in the background. An eviction can then reach Redis after the release, and
+ * the next holder reads the old value. A manager offers no way to replace its writer, and the writer none to copy its
+ * settings, so this class sets their fields.
+ */
+public final class ImmediateCacheWrites implements BeanPostProcessor {
+    private static final String WRITER = "cacheWriter";
+    private static final String IN_BACKGROUND = "asynchronousWrites";
+    private static final String STATISTICS = "statistics";
+
+    /** Runs before the manager creates its caches, which each keep the writer. */
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        if (bean instanceof RedisCacheManager) {
+            DirectFieldAccessor manager = new DirectFieldAccessor(bean);
+            if (read(manager, WRITER) instanceof RedisCacheWriter writer
+                    && writer.supportsAsyncRetrieve()
+                    && Boolean.TRUE.equals(read(new DirectFieldAccessor(writer), IN_BACKGROUND))
+                    && read(new DirectFieldAccessor(writer), STATISTICS) instanceof CacheStatisticsCollector same) {
+                RedisCacheWriter immediate = writer.withStatisticsCollector(same);
+                new DirectFieldAccessor(immediate).setPropertyValue(IN_BACKGROUND, false);
+                manager.setPropertyValue(WRITER, chooseByThread(immediate, writer));
+            }
+        }
+        return bean;
+    }
+
+    private static @Nullable Object read(DirectFieldAccessor fields, String name) {
+        return fields.isReadableProperty(name) ? fields.getPropertyValue(name) : null;
+    }
+
+    private static Object chooseByThread(RedisCacheWriter immediate, RedisCacheWriter background) {
+        return Proxy.newProxyInstance(
+                RedisCacheWriter.class.getClassLoader(),
+                new Class<?>[] {RedisCacheWriter.class},
+                (proxy, method, arguments) -> AopUtils.invokeJoinpointUsingReflection(
+                        isOnEventLoop() ? background : immediate, method, arguments));
+    }
+
+    /** Lettuce's event loop, on which a reactive method's cache miss continues, would wait for itself. */
+    private static boolean isOnEventLoop() {
+        return Schedulers.isInNonBlockingThread() || Thread.currentThread() instanceof FastThreadLocalThread;
+    }
+}
