@@ -80,6 +80,7 @@ class OptionalLibrariesTest {
         "Plain, spring-(jdbc|orm)|jakarta.persistence|hibernate|mybatis",
         "Reactive, spring-(tx|jdbc|orm)|jakarta.persistence|hibernate|mybatis|kotlin",
         "Reactive, spring-(r2dbc|data-redis)|r2dbc|lettuce|dynamic-datasource|hibernate",
+        "Plain, lettuce|netty|reactor|hibernate",
         "InTransaction, spring-orm|jakarta.persistence|hibernate|mybatis|reactor|reactive-streams|kotlin",
         "InTransaction, dynamic-datasource|hibernate"
     })

@@ -9,15 +9,18 @@ import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.tck.nodes.Servers;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
-import java.time.Duration;
+import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIf;
+import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
@@ -26,7 +29,6 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.ClassUtils;
-import reactor.core.publisher.Mono;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientPauseMode;
 
@@ -65,11 +67,6 @@ class RedisCacheIT {
         @DistributedLock(name = "account:1", waitUpTo = "1s")
         public void credit(Account bean) {
             stored.set(bean.balance() + 1);
-        }
-
-        @Cacheable(cacheNames = "owners", key = "1")
-        public Mono<String> owner() {
-            return Mono.just("shop");
         }
     }
 
@@ -113,9 +110,18 @@ class RedisCacheIT {
 
     @Test
     @DisabledIf(value = "writesOnlyImmediately", disabledReason = "Spring Data Redis 3 blocks its event loop by itself")
-    void aReactiveCacheMissDoesNotBlockTheEventLoop() throws Exception {
-        assertThat(first.getBean(Account.class).owner().block(Duration.ofSeconds(30)))
-                .isEqualTo("shop");
+    void anEventLoopDoesNotWaitForItsWrite() throws Exception {
+        Cache cache =
+                Objects.requireNonNull(first.getBean(RedisCacheManager.class).getCache("owners"));
+        LettuceConnectionFactory connections = first.getBean(LettuceConnectionFactory.class);
+        ExecutorService loop =
+                connections.getRequiredNativeClient().getResources().eventExecutorGroup();
+        operator.clientPause(60_000, ClientPauseMode.WRITE);
+        try {
+            loop.submit(() -> cache.put(1, "shop")).get(20, TimeUnit.SECONDS);
+        } finally {
+            operator.clientUnpause();
+        }
         Wait.until("the owner is cached", () -> operator.exists("owners::1"));
     }
 

@@ -1,6 +1,5 @@
 package dev.holdfast.spring.internal.cache;
 
-import io.netty.util.concurrent.FastThreadLocalThread;
 import java.lang.reflect.Proxy;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
@@ -22,6 +21,7 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
     private static final String WRITER = "cacheWriter";
     private static final String IN_BACKGROUND = "asynchronousWrites";
     private static final String STATISTICS = "statistics";
+    private static final String NETTY_THREAD = "FastThreadLocalThread";
 
     /** Runs before the manager creates its caches, which each keep the writer. */
     @Override
@@ -54,6 +54,7 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
 
     /** Lettuce's event loop, on which a reactive method's cache miss continues, would wait for itself. */
     private static boolean isOnEventLoop() {
-        return Schedulers.isInNonBlockingThread() || Thread.currentThread() instanceof FastThreadLocalThread;
+        return Schedulers.isInNonBlockingThread()
+                || Thread.currentThread().getClass().getSimpleName().equals(NETTY_THREAD);
     }
 }

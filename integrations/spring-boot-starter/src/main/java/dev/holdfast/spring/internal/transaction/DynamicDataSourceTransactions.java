@@ -27,7 +27,7 @@ final class DynamicDataSourceTransactions {
     private DynamicDataSourceTransactions() {}
 
     private static @Nullable Method findTransactionId() {
-        ClassLoader loader = DynamicDataSourceTransactions.class.getClassLoader();
+        ClassLoader loader = LockedMethod.class.getClassLoader();
         return ClassUtils.isPresent(CONTEXT, loader)
                 ? ReflectionUtils.findMethod(ClassUtils.resolveClassName(CONTEXT, loader), "getXID")
                 : null;
