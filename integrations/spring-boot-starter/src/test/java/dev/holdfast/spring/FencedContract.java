@@ -9,7 +9,6 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.testing.Background;
-import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.PersistenceException;
@@ -229,15 +228,17 @@ abstract class FencedContract {
 
     @Test
     void callerCannotCommitAfterAFailedClaim() {
-        first.transaction(() -> {
-            first.calls.fenced(first::sell);
-            onAnotherThread(() -> assertThatThrownBy(() -> second.transaction(() -> {
-                        second.jdbc.update("UPDATE item SET stock = 0 WHERE id = 2");
-                        assertThatThrownBy(() -> second.calls.unlessBusy(second::sell))
-                                .isInstanceOf(LockTimeoutException.class);
-                    }))
-                    .hasMessageContaining("its claim has failed"));
-        });
+        try (FencedInstance later = atReadCommitted()) {
+            first.transaction(() -> {
+                first.calls.fenced(first::sell);
+                onAnotherThread(() -> assertThatThrownBy(() -> later.transaction(() -> {
+                            later.jdbc.update("UPDATE item SET stock = 0 WHERE id = 2");
+                            assertThatThrownBy(() -> later.calls.unlessBusy(later::sell))
+                                    .isInstanceOf(LockTimeoutException.class);
+                        }))
+                        .hasMessageContaining("its claim has failed"));
+            });
+        }
         assertThat(sold(1)).isEqualTo(1);
         assertThat(sold(2)).isZero();
     }
@@ -289,11 +290,13 @@ abstract class FencedContract {
 
     @Test
     void nestedCallsShareOneClaim() {
-        first.calls.fenced(() -> {
-            first.calls.inNewTransaction(first::sell);
-            first.calls.unfenced(() -> first.calls.fenced(first::sell));
-            first.calls.around(List.of("item", "other"), first::sell);
-        });
+        try (FencedInstance app = atReadCommitted()) {
+            app.calls.fenced(() -> {
+                app.calls.inNewTransaction(app::sell);
+                app.calls.unfenced(() -> app.calls.fenced(app::sell));
+                app.calls.around(List.of("item", "other"), app::sell);
+            });
+        }
         assertThat(sold(1)).isEqualTo(3);
     }
 
@@ -425,14 +428,24 @@ abstract class FencedContract {
 
     /** Of these databases, only MySQL and MariaDB default to REPEATABLE READ. */
     @Test
-    void anUnfencedCallWarnsAboutTheServersDefaultIsolationLevel() {
-        try (FencedInstance fresh = new FencedInstance(url, jpa, pool -> pool.setMaximumPoolSize(1));
-                LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
-            fresh.transaction(() -> fresh.calls.unfenced(fresh::sell));
-            assertThat(warnings.messages())
-                    .filteredOn(message -> message.contains("REPEATABLE READ"))
-                    .hasSize(url.matches("jdbc:(mysql|mariadb):.*") ? 1 : 0);
+    void aCallersSnapshotIsRefusedAtTheServersDefaultLevel() {
+        try (FencedInstance fresh = new FencedInstance(url, jpa, pool -> pool.setMaximumPoolSize(1))) {
+            Runnable order = () -> fresh.transaction(() -> {
+                fresh.stock(1);
+                fresh.calls.unfenced(fresh::sell);
+            });
+            if (url.matches("jdbc:(mysql|mariadb):.*")) {
+                assertThatThrownBy(order::run).hasMessageContaining("REPEATABLE READ");
+            } else {
+                order.run();
+                assertThat(sold(1)).isOne();
+            }
         }
+    }
+
+    /** Starts an instance whose transactions can take a lock after their first statement. */
+    private FencedInstance atReadCommitted() {
+        return new FencedInstance(url, jpa, pool -> pool.setTransactionIsolation("TRANSACTION_READ_COMMITTED"));
     }
 
     @Tag("full")

@@ -104,8 +104,6 @@ class FencedSamplesIT {
     private static String[] databaseProperties;
     private static JdbcTemplate sql;
 
-    private final String uri = "memory://" + UUID.randomUUID();
-
     @TempDir
     private Path folder;
 
@@ -171,18 +169,20 @@ class FencedSamplesIT {
         return sql.queryForObject("SELECT stock + (SELECT count(*) FROM receipt) - 10 FROM inventory", Integer.class);
     }
 
+    /** Each seller has a lock server of its own, so that the check before the commit cannot find the loss. */
     private static void sellConcurrently(
             ConfigurableApplicationContext former, ConfigurableApplicationContext next, int firstWriter)
             throws Exception {
         try (Connection connection = server.dataSource("shop").getConnection();
                 Statement gate = connection.createStatement()) {
             gate.execute("ALTER SEQUENCE writes RESTART; SELECT pg_advisory_lock(1), pg_advisory_lock(2)");
+            LockClient formerLocks = former.getBean(LockClient.class);
+            formerLocks.raiseTokensAbove(sql.queryForObject("SELECT last_token + 1 FROM inventory", Long.class));
             CompletableFuture<Boolean> stale = Background.start(() -> sell(former));
             Wait.until("the first seller has read", () -> stale.getNow(false) || waitingFor("advisory") == 1);
-            LockClient locks = next.getBean(LockClient.class);
-            LockStatus held = locks.heldLocks().orElseThrow().get(0);
-            assertThat(locks.revoke(held.name(), held.holder().orElseThrow().id()))
-                    .isTrue();
+            LockStatus held = formerLocks.heldLocks().orElseThrow().get(0);
+            next.getBean(LockClient.class)
+                    .raiseTokensAbove(held.holder().orElseThrow().token().orElseThrow());
             CompletableFuture<Boolean> current = Background.start(() -> sell(next));
             Wait.until("the second seller has read, or waits for the row", () -> waitingFor("%") == 2);
 
@@ -241,7 +241,7 @@ class FencedSamplesIT {
                 .bannerMode(Banner.Mode.OFF)
                 .registerShutdownHook(false)
                 .properties(databaseProperties)
-                .properties("holdfast.uri=" + uri, "spring.flyway.enabled=false")
+                .properties("holdfast.uri=memory://" + UUID.randomUUID(), "spring.flyway.enabled=false")
                 .initializers((GenericApplicationContext context) -> {
                     context.registerBean(SampleBean.Stocks.class, () -> new SampleBean.Stocks(connections));
                     if (reactive) {
