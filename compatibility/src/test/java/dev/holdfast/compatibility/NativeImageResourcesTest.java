@@ -67,9 +67,7 @@ class NativeImageResourcesTest {
                     "tls",
                     "user"),
             "DataSourceSettings",
-            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"),
-            "JdbcDrivers",
-            List.of("useCursorFetch", "useServerPrepStmts"));
+            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"));
 
     /** These classes are not on the class path, so their getters are listed here. */
     private static final Map<String, List<String>> ABSENT_CLASSES = Map.of(

@@ -45,12 +45,12 @@ public final class LeaseLostException extends LockException {
                 : this;
     }
 
-    /** For integrations only: returns the same loss with the note that work under the lock may have been committed. */
+    /** For integrations only: returns the same loss with the note that earlier work may have been committed. */
     public LeaseLostException asCommitted() {
         return outcome == Outcome.COMMITTED
                 ? this
                 : new LeaseLostException(
-                        getMessage() + ". Work under the lock was already committed, so a retry would repeat it",
+                        getMessage() + ". Earlier work was already committed, so a retry would repeat it",
                         this,
                         Outcome.COMMITTED);
     }

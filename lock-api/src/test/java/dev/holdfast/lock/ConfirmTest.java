@@ -2,6 +2,7 @@ package dev.holdfast.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -57,6 +58,24 @@ class ConfirmTest extends VirtualTimeTestBase {
                 server.revoke("holdfast", "x0");
                 locks.confirm(leases);
                 assertThat(leases.get(0).isHeld()).isFalse();
+            }
+        });
+    }
+
+    @Test
+    void afterALongWaitInVainTheWaitsAreShortForAWhile() throws Exception {
+        timed(() -> {
+            try (LockClient locks = open();
+                    Lease lease = locks.acquire(LockRequest.of("x").lease(s(300)))) {
+                link.delay(ms(600));
+                List<Duration> waits = new ArrayList<>();
+                for (int pause : new int[] {2, 30, 0}) {
+                    long startedAt = time.nanoTime();
+                    locks.confirm(List.of(lease));
+                    waits.add(since(startedAt));
+                    time.sleep(s(pause));
+                }
+                assertThat(waits).containsExactly(s(1), ms(50), s(1));
             }
         });
     }

@@ -9,7 +9,6 @@ import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Tests the holds that a transaction keeps, and their takeover. The test plays the transaction. */
@@ -24,17 +23,17 @@ class HoldKeeperTest extends VirtualTimeTestBase {
         LockClient locks = open();
         locks.addListener(new HoldKeeper() {
             @Override
-            public void granted(List<Lease> leases) {
+            public void granted(List<Offer> holds) {
                 if (refuses) {
                     throw new ArithmeticException();
                 }
-                leases.forEach(lease -> granted.add(lease.name()));
+                holds.forEach(hold -> granted.add(hold.name()));
             }
 
             @Override
-            public void offer(String name, String id, Function<String, Lease> keep) {
-                if (kept.stream().noneMatch(lease -> lease.id().equals(id))) {
-                    kept.add(keep.apply("The test keeps it"));
+            public void offer(Offer hold) {
+                if (kept.stream().noneMatch(lease -> lease.id().equals(hold.id()))) {
+                    kept.add(hold.keep("The test keeps it"));
                 }
             }
         });

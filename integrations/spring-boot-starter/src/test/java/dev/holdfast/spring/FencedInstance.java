@@ -10,7 +10,11 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.springframework.boot.test.util.TestPropertyValues;
+import org.springframework.cache.annotation.Cacheable;
+import org.springframework.cache.annotation.EnableCaching;
+import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.core.Ordered;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
@@ -38,6 +42,9 @@ final class FencedInstance implements AutoCloseable {
 
     @EnableTransactionManagement
     static class Transactions {}
+
+    @EnableCaching(order = Ordered.LOWEST_PRECEDENCE - 1)
+    static class Caching {}
 
     public static class Calls {
         @Transactional
@@ -70,6 +77,13 @@ final class FencedInstance implements AutoCloseable {
         }
 
         @Transactional
+        @Cacheable(cacheNames = "results", key = "1")
+        @DistributedLock(name = "item", fenced = true)
+        public void cached(Runnable work) {
+            work.run();
+        }
+
+        @Transactional
         @DistributedLock(name = "item")
         public void unfenced(Runnable work) {
             work.run();
@@ -91,7 +105,8 @@ final class FencedInstance implements AutoCloseable {
         } else {
             context.registerBean(DataSourceTransactionManager.class, () -> new DataSourceTransactionManager(pool));
         }
-        context.register(Transactions.class, LockAnnotationConfiguration.class, Calls.class);
+        context.registerBean(ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager());
+        context.register(Transactions.class, Caching.class, LockAnnotationConfiguration.class, Calls.class);
         context.refresh();
         calls = context.getBean(Calls.class);
     }

@@ -37,6 +37,13 @@ class FencedTest extends FencedContract {
     }
 
     @Test
+    void aCacheHitNeedsNoTransaction() {
+        first.calls.cached(first::sell);
+        first.calls.cached(first::sell);
+        assertThat(sold(1)).isEqualTo(1);
+    }
+
+    @Test
     void claimSurvivesARollbackToALaterSavepoint() {
         first.transaction(() -> first.calls.fenced(() -> {
             rollBackToSavepointAfter(first::sell);

@@ -1,8 +1,10 @@
 package dev.holdfast.spring.transactions;
 
+import static dev.holdfast.spring.transactions.Instance.ITEM;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -50,6 +52,39 @@ abstract class CommitCheckContract extends TwoInstances {
     void aRevokedLockFromTheClientRollsBack() throws Exception {
         assertLost(true, () -> app.calls.write(() -> app.run(this::sellWhileOvertaken)));
         assertSold(2);
+    }
+
+    @Test
+    void aTransactionInsideABodyRollsBack() throws Exception {
+        assertLost(
+                false,
+                () -> app.run(() -> {
+                    app.calls.write(app::sell);
+                    app.calls.write(this::sellWhileOvertaken);
+                }));
+        assertSold(3);
+        app.calls.write(app::sell);
+        assertSold(4);
+    }
+
+    @Test
+    void aLeaseThatMayServeAnotherThreadFailsNoTransaction() throws Exception {
+        try (Lease lease = app.locks.acquire(ITEM)) {
+            lease.reportLoss("a test");
+            app.calls.write(app::sell);
+        }
+        assertThat(rival.stock()).isEqualTo(9);
+    }
+
+    @Test
+    void anEarlierCommitInTheCallersTransactionForbidsARetry() throws Exception {
+        assertLost(
+                false,
+                () -> app.calls.write(() -> {
+                    app.calls.lockedSeparately(app::sell);
+                    app.calls.locked(this::sellWhileOvertaken);
+                }));
+        assertSold(3);
     }
 
     @Test

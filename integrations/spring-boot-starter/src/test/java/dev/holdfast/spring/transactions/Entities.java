@@ -229,6 +229,9 @@ final class Entities {
         @OneToOne
         Customer customer;
 
+        @OneToMany(mappedBy = "backup")
+        List<Customer> users = new ArrayList<>();
+
         @Embedded
         Payment fee = new Payment();
     }

@@ -29,6 +29,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.cache.Cache;
+import org.springframework.cache.concurrent.ConcurrentMapCache;
+import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -266,6 +269,20 @@ abstract class KeptLocksContract extends TwoInstances {
             app.run(app::sell);
         });
         assertSold(2);
+    }
+
+    @Test
+    void aTransactionAwareCacheEvictsUnderTheLock() throws Exception {
+        List<Boolean> freeAtEviction = new ArrayList<>();
+        Cache cache = new TransactionAwareCacheDecorator(new ConcurrentMapCache("stock") {
+            @Override
+            public void evict(Object key) {
+                Work.unchecked(() -> freeAtEviction.add(isFree("item")));
+            }
+        });
+        app.calls.write(() -> app.run(() -> cache.evict(1)));
+        assertThat(freeAtEviction).containsExactly(false);
+        assertSold(0);
     }
 
     @ParameterizedTest

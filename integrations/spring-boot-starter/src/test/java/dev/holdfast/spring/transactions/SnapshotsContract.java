@@ -246,13 +246,13 @@ abstract class SnapshotsContract extends TwoInstances {
     }
 
     @Test
-    void theSnapshotOfAQueryInAnOpenSessionEndsAtTheLock() throws Exception {
-        inOpenSession(session -> Work.unchecked(() -> {
+    void theSnapshotOfAQueryInAnOpenSessionIsRefused() throws Exception {
+        inOpenSession(session -> {
+            Work.unchecked(() -> app.calls.locked(app::sell));
             session.createNativeQuery("SELECT stock FROM item").getResultList();
-            rivalSells();
-            app.calls.locked(app::sell);
-        }));
-        assertSold(2);
+            assertThatThrownBy(() -> app.calls.locked(app::sell)).hasMessageContaining("open-in-view=false");
+        });
+        assertSold(1);
     }
 
     @Test
@@ -260,7 +260,7 @@ abstract class SnapshotsContract extends TwoInstances {
         inOpenSession(session -> {
             session.getTransaction().begin();
             session.createNativeQuery("UPDATE item SET stock = 0").executeUpdate();
-            assertRefused(() -> app.run(() -> {}));
+            assertThatThrownBy(() -> app.run(() -> {})).hasMessageContaining("REPEATABLE READ");
             session.getTransaction().rollback();
         });
         assertSold(0);

@@ -3,6 +3,7 @@ package dev.holdfast.spring.transactions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
@@ -250,6 +251,36 @@ abstract class StaleEntitiesContract extends EntityFixture {
                     locked(() -> insertSale("after " + item().sales.size()));
                 }));
         assertThat(count("sale WHERE note = 'after 1'")).isZero();
+    }
+
+    @Test
+    void refusesADecisionOnAStaleChildOfAFoundEntity() throws Exception {
+        insertSale("open");
+        assertRefused(
+                Sale.class,
+                "note",
+                () -> request(() -> {
+                    assertThat(item().sales).hasSize(1);
+                    rivalRuns("UPDATE sale SET note = 'cancelled'");
+                    locked(() -> insertSale("after " + item().sales.get(0).note));
+                }));
+        assertThat(count("sale")).isOne();
+    }
+
+    @Test
+    void refusesAStaleArgumentWhoseLeaseClosesBeforeTheFlush() throws Exception {
+        assertRefused(
+                Item.class,
+                "stock",
+                () -> withStaleItem(() -> {
+                    Item item = item();
+                    Lease lease = app.locks.acquire(LockRequest.of("item"));
+                    caller(() -> {
+                        item.stock--;
+                        lease.close();
+                    });
+                }));
+        assertThat(rival.stock()).isEqualTo(9);
     }
 
     @Test
@@ -596,6 +627,38 @@ abstract class StaleEntitiesContract extends EntityFixture {
         assertThat(rival.stock()).isEqualTo(9);
         assertThat(count("sale")).isEqualTo(3);
         assertThat(count("sale WHERE note = 'mine'")).isOne();
+    }
+
+    @Test
+    void theSessionsOwnInsertOfAnOwningSideIsNoConflict() throws Exception {
+        save(new Regular());
+        request(() -> {
+            assertThat(item().sales).isEmpty();
+            Sale sale = new Sale();
+            sale.item = item();
+            Card card = new Card();
+            card.customer = customer();
+            save(sale, card);
+            locked(() -> {
+                customer();
+                sell();
+            });
+        });
+        assertThat(rival.stock()).isEqualTo(9);
+    }
+
+    @Test
+    void theSessionsOwnDeleteOfAnOwningSideIsNoConflict() throws Exception {
+        Customer user = new Regular();
+        user.backup = new Card();
+        save(user.backup, user);
+        request(() -> {
+            Customer loaded = jpa.find(Card.class, new Code()).users.get(0);
+            caller(() -> jpa.remove(loaded));
+            locked(() -> insertSale("of " + jpa.find(Card.class, new Code()).fee.amount));
+        });
+        assertThat(count("customer")).isZero();
+        assertThat(count("sale")).isOne();
     }
 
     @Test

@@ -103,15 +103,47 @@ public final class KeptHolds {
     }
 
     private void show(HoldKeeper keeper, List<Lease> leases) {
-        keeper.granted(leases.stream()
-                .filter(lease -> engine.handleOf(lease).beginsHold())
+        List<HandleOffer> offers =
+                leases.stream().map(engine::handleOf).map(HandleOffer::new).toList();
+        keeper.granted(offers.stream()
+                .filter(HandleOffer::isNew)
+                .map(HoldKeeper.Offer.class::cast)
                 .toList());
-        for (Lease lease : leases) {
-            // The action must not refer to the lease, or the client could not find it leaked.
-            LeaseHandle handle = engine.handleOf(lease);
-            Runnable offer = () -> keeper.offer(handle.name(), handle.id(), reason -> Lease.of(handle.keep(reason)));
-            offer.run();
-            handle.beforeRelease(offer);
+        for (HandleOffer offer : offers) {
+            keeper.offer(offer);
+            offer.handle().beforeRelease(() -> keeper.offer(offer));
+        }
+    }
+
+    private record HandleOffer(LeaseHandle handle) implements HoldKeeper.Offer {
+        @Override
+        public String name() {
+            return handle.name();
+        }
+
+        @Override
+        public String id() {
+            return handle.id();
+        }
+
+        @Override
+        public boolean isNew() {
+            return handle.beginsHold() && !handle.isReleased();
+        }
+
+        @Override
+        public boolean coversCurrentThread() {
+            return handle.endsOnCurrentThread() && !handle.isReleased();
+        }
+
+        @Override
+        public boolean isReleased() {
+            return handle.lock().wasReleased();
+        }
+
+        @Override
+        public Lease keep(String reason) {
+            return Lease.of(handle.keep(reason));
         }
     }
 

@@ -7,7 +7,9 @@ import java.sql.Clob;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.hibernate.Hibernate;
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
+import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.metamodel.mapping.JdbcMapping;
 import org.hibernate.type.ComponentType;
@@ -73,12 +75,32 @@ record Part(String path, Type type, @Nullable Object loaded) {
     /** Takes the value from the database, which for an association is the key. */
     boolean matches(@Nullable Object stored, SessionImplementor session) {
         if (isOneToOne(type)) {
-            return (stored == null) == (loaded == null);
+            return stored == null
+                    ? loaded == null || isDeleted(session)
+                    : loaded != null || isInSession(stored, session);
         }
         if (!type.isModified(stored, loaded, new boolean[] {true}, session)) {
             return true;
         }
         return !type.isEntityType() && Rounding.couldStore(plain(loaded, session), plain(stored, session));
+    }
+
+    /** Returns whether this part is an entity that the session itself has deleted. */
+    boolean isDeleted(SessionImplementor session) {
+        if (!type.isEntityType() || loaded == null || !Hibernate.isInitialized(loaded)) {
+            return false;
+        }
+        EntityEntry entry = session.getPersistenceContextInternal().getEntry(Hibernate.unproxy(loaded));
+        return entry == null || entry.getStatus().isDeletedOrGone();
+    }
+
+    /** Returns whether the session has the entity of this part's type with that ID, as after its own insert. */
+    boolean isInSession(@Nullable Object id, SessionImplementor session) {
+        return id != null
+                && type instanceof EntityType entity
+                && session.getPersistenceContextInternal()
+                        .containsEntity(session.generateEntityKey(
+                                id, entity.getAssociatedEntityPersister(session.getFactory())));
     }
 
     /** Returns the value as it is written, because a converted or JSON value may lack {@code equals}. */

@@ -1,6 +1,7 @@
 package dev.holdfast.spring.internal.entity;
 
 import java.math.BigDecimal;
+import java.math.MathContext;
 import java.math.RoundingMode;
 import java.sql.Timestamp;
 import java.time.Duration;
@@ -16,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * sent, and not those that the database kept. Only the stored value shows the column's real precision.
  */
 final class Rounding {
+    private static final MathContext FLOAT_DIGITS = new MathContext(6);
+
     private Rounding() {}
 
     /** Returns whether a column could turn the sent value into the stored one. */
@@ -24,6 +27,10 @@ final class Rounding {
             // A column without a fixed scale returns whole numbers too, so 0 after 0.40 is a change.
             BigDecimal rounded = kept.scale() > 0 ? given.setScale(kept.scale(), RoundingMode.HALF_UP) : given;
             return rounded.compareTo(kept) == 0;
+        }
+        if (sent instanceof Float given && Float.isFinite(given) && stored instanceof Float kept) {
+            // MySQL returns six digits.
+            return new BigDecimal(given).round(FLOAT_DIGITS).floatValue() == kept;
         }
         if (sent instanceof Date given && stored instanceof Date kept) {
             return couldStore(instant(given), instant(kept));

@@ -2,8 +2,11 @@ package dev.holdfast.spring.internal.entity;
 
 import dev.holdfast.spring.internal.entity.Conflicts.Use;
 import java.util.ArrayDeque;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import org.hibernate.Hibernate;
 import org.hibernate.collection.spi.PersistentCollection;
@@ -55,7 +58,7 @@ final class SessionWatch {
         currentUnder.put(entity, lockCount);
     }
 
-    /** Checks the result of a find or query, and the entities that it refers to directly. Ignores other values. */
+    /** Checks the result of a find or query, and the loaded entities that it refers to directly. Ignores other values. */
     void found(@Nullable Object result) {
         Object entity = loaded(result);
         EntityEntry entry = entity == null ? null : context.getEntry(entity);
@@ -66,11 +69,26 @@ final class SessionWatch {
         Object[] state = StoredRow.loadedState(entity, entry);
         Type[] types = entry.getPersister().getPropertyTypes();
         for (int i = 0; i < state.length; i++) {
-            Object referenced = types[i].isEntityType() ? loaded(state[i]) : null;
-            if (referenced != null) {
-                check(entity, referenced);
+            if (types[i].isAssociationType()) {
+                for (Object value : elements(state[i])) {
+                    Object referenced = loaded(value);
+                    if (referenced != null) {
+                        check(entity, referenced);
+                    }
+                }
             }
         }
+    }
+
+    /** Returns the elements of a loaded collection, or else the value itself. */
+    private static Collection<?> elements(@Nullable Object value) {
+        if (value == null || !Hibernate.isInitialized(value)) {
+            return List.of();
+        }
+        if (value instanceof Map<?, ?> map) {
+            return map.values();
+        }
+        return value instanceof Collection<?> collection ? collection : List.of(value);
     }
 
     private void check(Object result, Object entity) {

@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.Objects;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.CollectionEntry;
-import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.collection.CollectionPersister;
 import org.hibernate.type.Type;
@@ -60,7 +59,7 @@ final class StoredElements {
         if (columns.isEmpty()) {
             return false;
         }
-        boolean ordered = collection instanceof List && persister.hasIndex() && !mayHaveOwnInserts();
+        boolean ordered = collection instanceof List && persister.hasIndex() && haveOwnTable();
         String from = ownerName() + " o join o." + attribute() + " e";
         Object ownerId = session.getPersistenceContextInternal()
                 .getEntry(collection.getOwner())
@@ -69,25 +68,15 @@ final class StoredElements {
                 new ArrayList<>(Part.select(session, columns, from, ownerId, ordered ? " order by index(e)" : ""));
         for (List<Part> element : elements(collection.getStoredSnapshot())) {
             int match = indexOf(element, rows);
-            if (match < 0 || (ordered && match > 0)) {
+            if (match >= 0) {
+                rows.remove(match);
+            }
+            if (match < 0 ? haveOwnTable() || !element.get(0).isDeleted(session) : ordered && match > 0) {
                 return true;
             }
-            rows.remove(match);
         }
-        return !rows.stream().allMatch(this::isOwnInsert);
-    }
-
-    /** Hibernate inserts an entity with a generated ID at once, before it flushes the collection that gained it. */
-    private boolean mayHaveOwnInserts() {
-        return collection.isDirty() && persister.isOneToMany();
-    }
-
-    private boolean isOwnInsert(Object[] row) {
-        PersistenceContext context = session.getPersistenceContextInternal();
-        return mayHaveOwnInserts()
-                && elements(collection).stream()
-                        .filter(element -> context.isEntryFor(element.get(0).loaded()))
-                        .anyMatch(element -> Part.firstChanged(element, row, session) == null);
+        // An application often inserts or deletes a child without changing the parent's collection.
+        return rows.stream().anyMatch(row -> haveOwnTable() || !columns.get(0).isInSession(row[0], session));
     }
 
     private int indexOf(List<Part> element, List<Object[]> rows) {

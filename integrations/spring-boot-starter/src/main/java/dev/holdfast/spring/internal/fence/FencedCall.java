@@ -28,9 +28,13 @@ final class FencedCall implements CallGuard {
     /** In the order of their locks' names. */
     private final List<FencedOwner> owners = new ArrayList<>();
 
+    /** Such a method has not run if it had no transaction, as after a cache hit. */
+    private final boolean declaresWriting;
+
     private boolean hadFencedTransaction;
 
-    FencedCall(LockedMethod method, FencedDatabase database) {
+    FencedCall(LockedMethod method, FencedDatabase database, boolean declaresWriting) {
+        this.declaresWriting = declaresWriting;
         this.method = method;
         this.database = database;
     }
@@ -96,7 +100,7 @@ final class FencedCall implements CallGuard {
 
     @Override
     public void methodReturned() {
-        if (!hadFencedTransaction) {
+        if (!hadFencedTransaction && !declaresWriting) {
             throw new IllegalStateException(LockedMethod.describe(method.method()) + " has fenced = true, but ran no"
                     + " read-write transaction on the fenced database, so any writes have committed unchecked; give"
                     + " the method a read-write @Transactional");

@@ -52,7 +52,10 @@ public final class FencedMethods {
                             + " transaction that has ended, as in an AFTER_COMMIT listener; give the method or the listener"
                             + " @Transactional(propagation = REQUIRES_NEW)");
         }
-        return new FencedCall(method, database);
+        return new FencedCall(
+                method,
+                database,
+                transactions != null && transactions.declaresWriting(method.method(), method.targetClass()));
     }
 
     private FencedDatabase database(LockedMethod method) {

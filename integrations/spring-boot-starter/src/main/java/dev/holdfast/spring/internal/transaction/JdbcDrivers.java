@@ -6,9 +6,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Properties;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.jdbc.datasource.ConnectionProxy;
 import org.springframework.util.ClassUtils;
@@ -16,7 +14,8 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * Reads from a driver whether the server has begun the connection's transaction, which it does at the first use of a
- * table. Each response of the server carries that status. A statement to find it could begin or abort the transaction.
+ * table. Each response of the server carries that status. A probe of the snapshot itself could begin or abort the
+ * transaction.
  */
 final class JdbcDrivers {
     private static final String CONNECTOR_J = "com.mysql.cj.jdbc.JdbcConnection";
@@ -71,34 +70,32 @@ final class JdbcDrivers {
         drivers.add(new Driver(connection, getters, inTransaction));
     }
 
-    /** Returns the driver's own connection if its transaction has begun, and null if it has not or the driver is unknown. */
+    /** Returns the driver's own connection, or null if the driver is unknown or a proxy has not connected yet. */
     @Nullable
-    Connection unwrapIfInTransaction(Connection connection) throws SQLException {
+    Connection unwrap(Connection connection) throws SQLException {
         if (isUnconnectedProxy(connection)) {
             return null;
         }
         for (Driver driver : drivers) {
             if (connection.isWrapperFor(driver.connection())) {
-                Connection unwrapped = (Connection) connection.unwrap(driver.connection());
-                return driver.isInTransaction(unwrapped)
-                                || (mayHaveLostStatus(driver, unwrapped) && askAgain(driver, unwrapped))
-                        ? unwrapped
-                        : null;
+                return (Connection) connection.unwrap(driver.connection());
             }
         }
         return null;
     }
 
-    /** Connector/J 8 clears the status when it closes a statement that was prepared on the server, which is not its default. */
-    private static boolean mayHaveLostStatus(Driver driver, Connection unwrapped) {
-        return driver.connection().getName().equals(CONNECTOR_J)
-                && ReflectionUtils.invokeMethod(ClassUtils.getMethod(driver.connection(), "getProperties"), unwrapped)
-                        instanceof Properties settings
-                && Stream.of("useServerPrepStmts", "useCursorFetch")
-                        .anyMatch(name -> settings.getProperty(name, "").matches("(?i)true|yes"));
+    /** Takes a connection that {@link #unwrap} has returned. */
+    boolean isInTransaction(Connection unwrapped) {
+        return drivers.stream()
+                .filter(driver -> driver.connection().isInstance(unwrapped))
+                .anyMatch(driver -> driver.isInTransaction(unwrapped)
+                        || (driver.connection().getName().equals(CONNECTOR_J) && askAgain(driver, unwrapped)));
     }
 
-    /** On MySQL, a statement without a table neither begins a transaction nor aborts one. */
+    /**
+     * Connector/J forgets the status after a streamed result, some errors, a ping and the close of a prepared statement.
+     * On MySQL, a statement without a table neither begins a transaction nor aborts one.
+     */
     private static boolean askAgain(Driver driver, Connection unwrapped) {
         try (Statement statement = unwrapped.createStatement()) {
             statement.execute("DO 0");

@@ -28,6 +28,12 @@ class RoundingTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"0.33333334, 0.333333, true", "0.33333334, 0.333334, false", "NaN, 0, false"})
+    void aFloatIsRoundedToSixDigits(float sent, float stored, boolean same) {
+        assertThat(Rounding.couldStore(sent, stored)).isEqualTo(same);
+    }
+
+    @ParameterizedTest
     @CsvSource({"a, 'a  ', true", "a, 'a b', false", "'a ', a, false"})
     void textIsPadded(String sent, String stored, boolean same) {
         assertThat(Rounding.couldStore(sent, stored)).isEqualTo(same);

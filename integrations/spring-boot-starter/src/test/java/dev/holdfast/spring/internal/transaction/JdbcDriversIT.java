@@ -64,25 +64,35 @@ class JdbcDriversIT {
         try (Connection connection = driver.connect(url(jar.getFileName().toString()), new Properties());
                 Statement statement = connection.createStatement()) {
             statement.execute("CREATE TABLE IF NOT EXISTS item (id INT)");
+            assertThat(drivers.unwrap(connection)).isSameAs(connection);
             connection.setAutoCommit(false);
-            assertThat(drivers.unwrapIfInTransaction(connection)).isNull();
+            assertThat(drivers.isInTransaction(connection)).isFalse();
 
             statement.execute("SELECT id FROM item");
-            assertThat(drivers.unwrapIfInTransaction(connection)).isNotNull();
+            assertThat(drivers.isInTransaction(connection)).isTrue();
             connection.prepareStatement("SELECT id FROM item WHERE id = ?").close();
-            assertThat(drivers.unwrapIfInTransaction(connection))
+            assertThat(drivers.isInTransaction(connection))
                     .as("after a prepared statement was closed")
-                    .isNotNull();
+                    .isTrue();
+            assertThat(connection.isValid(10)).isTrue();
+            assertThat(drivers.isInTransaction(connection)).as("after a ping").isTrue();
+            if (jar.getFileName().toString().startsWith("mysql")) {
+                statement.setFetchSize(Integer.MIN_VALUE);
+                statement.executeQuery("SELECT id FROM item").close();
+                assertThat(drivers.isInTransaction(connection))
+                        .as("after a streamed result")
+                        .isTrue();
+            }
             if (!jar.getFileName().toString().startsWith("postgresql")) {
                 assertThatThrownBy(() -> statement.execute("SELECT nothing FROM item"))
                         .isInstanceOf(SQLException.class);
-                assertThat(drivers.unwrapIfInTransaction(connection))
+                assertThat(drivers.isInTransaction(connection))
                         .as("after an error")
-                        .isNotNull();
+                        .isTrue();
             }
 
             connection.commit();
-            assertThat(drivers.unwrapIfInTransaction(connection)).isNull();
+            assertThat(drivers.isInTransaction(connection)).isFalse();
         }
     }
 }

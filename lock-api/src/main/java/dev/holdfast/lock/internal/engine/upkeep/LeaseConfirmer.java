@@ -21,13 +21,21 @@ public final class LeaseConfirmer {
     private static final int THREADS = 64;
     private static final long MAX_WAIT = Duration.ofSeconds(1).toNanos();
 
+    // A backend on the application's pool gets no connection while the waiting transactions hold them all. After one
+    // long wait in vain, the waits are therefore short for a while.
+    private static final long SHORT_WAIT = Duration.ofMillis(50).toNanos();
+    private static final long SHORT_WAITS_FOR = Duration.ofSeconds(30).toNanos();
+
     private final TimeSource time;
     private final LeaseRenewer renewer;
     private final BoundedExecutor executor;
 
+    private volatile long shortWaitsUntil;
+
     public LeaseConfirmer(EngineConfig config, LeaseRenewer renewer) {
         this.time = config.time();
         this.renewer = renewer;
+        this.shortWaitsUntil = time.nanoTime();
         this.executor = new BoundedExecutor(time, THREADS);
     }
 
@@ -37,10 +45,11 @@ public final class LeaseConfirmer {
             return;
         }
         long startedAt = time.nanoTime();
+        long limit = Deadlines.hasPassed(time, shortWaitsUntil) ? MAX_WAIT : SHORT_WAIT;
         long deadline = startedAt
                 + locks.stream()
                         .mapToLong(lock -> lock.remaining().toNanos() / 4)
-                        .reduce(MAX_WAIT, Math::min);
+                        .reduce(limit, Math::min);
         CompletableFuture<Void> answered = CompletableFuture.allOf(renewer.requests(locks).stream()
                 .map(request -> CompletableFuture.runAsync(
                         () -> renewer.renew(request, lock -> begin(lock, deadline)), executor))
@@ -50,6 +59,9 @@ public final class LeaseConfirmer {
         }
         if (!answered.isDone()) {
             renewer.recordUnanswered(startedAt);
+            if (deadline - startedAt == MAX_WAIT) {
+                shortWaitsUntil = deadline + SHORT_WAITS_FOR;
+            }
         }
     }
 
