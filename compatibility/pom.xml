@@ -146,6 +146,12 @@
     </dependency>
     <!-- NativeImageResourcesTest compares the reflection hints with the classes of these libraries. -->
     <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-context-support</artifactId>
+      <version>${spring.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>com.alibaba</groupId>
       <artifactId>druid</artifactId>
       <scope>test</scope>
