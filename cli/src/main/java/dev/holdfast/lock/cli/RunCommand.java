@@ -139,7 +139,8 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--wait",
             paramLabel = "TIME",
-            description = "How long to wait for the lock, such as 0ms, 0.5s, 1m30s or PT1H (default 10s).")
+            description =
+                    "How long to wait for the lock, such as 0ms, 0.5s, 1m30s or PT1H (default 10s, or 0s with --hold-at-least).")
     private @Nullable String wait;
 
     @Option(
@@ -187,12 +188,14 @@ final class RunCommand implements Callable<Integer> {
         Duration minimumHold;
         Require[] requirements;
         try {
-            request = LockRequest.of(name).waitUpTo(WAIT.parse(wait));
+            minimumHold = HOLD_AT_LEAST.parse(holdAtLeast);
+            // The default wait would outlast a short minimum, and repeat the job.
+            request = LockRequest.of(name)
+                    .waitUpTo(wait == null && !minimumHold.isZero() ? Duration.ZERO : WAIT.parse(wait));
             request = lease == null ? request : request.lease(LEASE.parse(lease));
             request = permits == null ? request : request.permits(permits);
             request = label == null ? request : request.label(label);
             gracePeriod = GRACE.parse(grace);
-            minimumHold = HOLD_AT_LEAST.parse(holdAtLeast);
             request = shared ? asReader(request, minimumHold) : request;
             requirements = Require.parse(require).toArray(Require[]::new);
             if (!Shell.exists()) {

@@ -11,6 +11,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.cli.process.Shell;
 import dev.holdfast.lock.tck.nodes.Link;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Jvm;
 import dev.holdfast.lock.testing.Wait;
 import java.nio.file.Files;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.wait.strategy.LogMessageWaitStrategy;
@@ -201,6 +203,27 @@ class RunIT {
             assertThat(isHeld("short")).isFalse();
         } finally {
             holder.destroyForcibly();
+        }
+    }
+
+    /** The holder releases the lock as soon as the command waits for it. */
+    @ParameterizedTest
+    @CsvSource({"--grace=1s, 121", "--wait=1m, 0"})
+    void aMinimumHoldWaitsOnlyIfAsked(String flag, int exit) throws Exception {
+        String uri = uri() + "?fair=true&namespace=minimum" + exit;
+        try (LockClient client = LockProviders.open(uri);
+                Lease held = client.acquire(LockRequest.of("tick"))) {
+            var late = Background.start(() -> runHere("--name=tick", "--hold-at-least=10ms", flag, uri, "--", "true"));
+            Wait.until(
+                    "the command has ended or waits",
+                    () -> late.isDone()
+                            || client.inspect("tick")
+                                    .orElseThrow()
+                                    .waiters()
+                                    .filter(ids -> !ids.isEmpty())
+                                    .isPresent());
+            held.release();
+            assertThat(late.get().exit()).isEqualTo(exit);
         }
     }
 
