@@ -2,6 +2,7 @@ package dev.holdfast.lock.internal.engine.request;
 
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Names;
+import dev.holdfast.lock.spi.support.Mark;
 import dev.holdfast.lock.spi.support.NameHashing;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -202,6 +203,11 @@ public record RequestSpec(
     public IllegalArgumentException contradiction(String setting, String other, String remedy) {
         return new IllegalArgumentException(
                 "Lock " + Names.quoted(name) + " cannot combine " + setting + " with " + other + "; " + remedy);
+    }
+
+    /** Returns the owner if this is the request for a mark, and else null. */
+    public @Nullable Mark mark() {
+        return explicitOwner instanceof Mark mark ? mark : null;
     }
 
     /** Returns the owner for a call by this thread, or null if the request is not reentrant. */

@@ -28,7 +28,7 @@ import java.util.function.Consumer;
  * <p>A server that expires leases keeps such a lock by itself, even if this process exits, because the lease covers the
  * minimum hold time. The client shortens a longer lease, which would block the next tick of a job if this process died,
  * and then only checks occasionally whether the lock was revoked. Where a session or a connection holds the lock, the
- * client keeps renewing it.
+ * client keeps renewing it. It also renews a {@code Mark} that must last longer than the backend's longest lease.
  */
 final class DeferredReleases {
     private static final int THREADS = 4;
@@ -40,6 +40,7 @@ final class DeferredReleases {
 
     private final EngineConfig config;
     private final TimeSource time;
+    private final LockBackend backend;
     private final boolean keptByServer;
     private final boolean shortensLeases;
     private final Consumer<HeldLock> free;
@@ -60,6 +61,7 @@ final class DeferredReleases {
             Consumer<HeldLock> free) {
         this.config = config;
         this.time = config.time();
+        this.backend = backend;
         this.keptByServer = holdModel == HoldModel.LEASE;
         this.shortensLeases = keptByServer && backend.shortensLeases();
         this.loop = loop;
@@ -70,8 +72,18 @@ final class DeferredReleases {
     /** Returns the requested lease, extended to the minimum hold time where the lease is what keeps the lock. */
     Duration leaseToRequest(RequestSpec request) {
         return keptByServer && request.minimumHoldNanos() > request.lease().toNanos()
-                ? Duration.ofNanos(request.minimumHoldNanos())
+                ? leaseCovering(request.minimumHoldNanos(), request)
                 : request.lease();
+    }
+
+    /** The backend refuses a lease that is too long, unless this method shortens it for a mark. */
+    private Duration leaseCovering(long nanos, RequestSpec request) {
+        return Duration.ofNanos(
+                request.mark() == null ? nanos : Math.min(nanos, Durations.nanos(backend.longestLease())));
+    }
+
+    private boolean needsRenewals(HeldLock lock) {
+        return !keptByServer || lock.attempt().lease().compareTo(lock.attempt().minimumHold()) < 0;
     }
 
     /**
@@ -128,7 +140,11 @@ final class DeferredReleases {
         long until = hasBody
                 ? Deadlines.later(lock.minimumHoldUntil(), lock.validity().validUntil())
                 : lock.minimumHoldUntil();
-        Duration remaining = Duration.ofNanos(Math.max(1, until - time.nanoTime()));
+        RequestSpec request = lock.attempt().caller().request();
+        boolean isMark = request.mark() != null;
+        // A mark ends with its session, however short that is.
+        long nanos = isMark && !keptByServer ? 1 : Math.max(1, until - time.nanoTime());
+        Duration remaining = leaseCovering(nanos, request);
         boolean keptInPart = false;
         String reason = "the backend cannot set its expiry";
         try {
@@ -145,7 +161,7 @@ final class DeferredReleases {
             Thread.currentThread().interrupt();
             reason = "the thread was interrupted";
         }
-        if (hasMinimum) {
+        if (hasMinimum && !isMark) {
             warnAboutMinimumHold(lock, reason, keptInPart);
         }
         return keptByServer || keptInPart;
@@ -172,8 +188,8 @@ final class DeferredReleases {
     }
 
     private void scheduleStep(HeldLock lock) {
-        long nextCheck = time.nanoTime()
-                + (keptByServer ? CHECK_INTERVAL : lock.validity().renewalPeriod());
+        long nextCheck =
+                time.nanoTime() + (needsRenewals(lock) ? lock.validity().renewalPeriod() : CHECK_INTERVAL);
         time.schedule(() -> submitStep(lock), Deadlines.earlier(nextCheck, lock.minimumHoldUntil()));
     }
 
@@ -249,9 +265,9 @@ final class DeferredReleases {
     private boolean isLost(HeldLock lock) {
         long deadline = config.operationDeadline();
         try {
-            HoldState state = keptByServer
-                    ? lock.hold().check(deadline)
-                    : lock.hold().renew(lock.attempt().lease(), deadline);
+            HoldState state = needsRenewals(lock)
+                    ? lock.hold().renew(lock.attempt().lease(), deadline)
+                    : lock.hold().check(deadline);
             return state instanceof HoldState.Lost;
         } catch (Throwable e) {
             Log.LOGGER.log(
