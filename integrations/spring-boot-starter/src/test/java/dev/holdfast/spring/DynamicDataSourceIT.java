@@ -1,6 +1,7 @@
 package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.baomidou.dynamic.datasource.DynamicRoutingDataSource;
@@ -11,15 +12,19 @@ import com.baomidou.dynamic.datasource.tx.DsPropagation;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.SqlServers;
+import dev.holdfast.spring.internal.connection.HoldfastProperties;
+import dev.holdfast.spring.internal.lifecycle.LockClientStartup;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -77,6 +82,11 @@ class DynamicDataSourceIT {
                         new DynamicLocalTransactionInterceptor(true), DSTransactional.class),
                 definition -> definition.setRole(BeanDefinition.ROLE_INFRASTRUCTURE));
         context.register(LockAnnotationConfiguration.class, Calls.class);
+        context.registerBean(
+                LockClientStartup.class,
+                () -> new LockClientStartup(
+                        context.getBeanFactory(), new HoldfastProperties(context.getEnvironment())));
+        context.registerBean(LockClientStartup.DATABASE_INITIALIZED, Object.class);
         context.refresh();
         calls = context.getBean(Calls.class);
     }
@@ -96,6 +106,19 @@ class DynamicDataSourceIT {
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("inside a caller's @DSTransactional");
         calls.locked("x", this::sell);
+        assertThat(stock()).isEqualTo(9);
+    }
+
+    @Test
+    void aLockFromTheClientMustPrecedeTheTransaction() {
+        Lock lock = context.getBean(LockClient.class).asLock(LockRequest.of("x"));
+        assertThatThrownBy(() -> calls.inTransaction(lock::lock)).hasMessageContaining("Take the lock before");
+        lock.lock();
+        try {
+            calls.inTransaction(this::sell);
+        } finally {
+            lock.unlock();
+        }
         assertThat(stock()).isEqualTo(9);
     }
 

@@ -86,7 +86,7 @@ abstract class SnapshotsContract extends TwoInstances {
     private static void assertRefused(Work work) {
         assertThatThrownBy(work::run)
                 .isInstanceOf(IllegalStateException.class)
-                .hasMessageContainingAll("has already used a table at REPEATABLE READ", "READ_COMMITTED");
+                .hasMessageContainingAll("has already run a statement at REPEATABLE READ", "READ_COMMITTED");
     }
 
     @ParameterizedTest
@@ -250,7 +250,8 @@ abstract class SnapshotsContract extends TwoInstances {
         inOpenSession(session -> {
             Work.unchecked(() -> app.calls.locked(app::sell));
             session.createNativeQuery("SELECT stock FROM item").getResultList();
-            assertThatThrownBy(() -> app.calls.locked(app::sell)).hasMessageContaining("open-in-view=false");
+            assertThatThrownBy(() -> app.calls.locked(app::sell))
+                    .hasMessageContaining("READ_COMMITTED the isolation level of the connection pool");
         });
         assertSold(1);
     }

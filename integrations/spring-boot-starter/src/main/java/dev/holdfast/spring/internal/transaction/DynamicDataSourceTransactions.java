@@ -35,12 +35,28 @@ final class DynamicDataSourceTransactions {
 
     /** Throws if the method would release the lock before the commit of the thread's transaction. */
     static void requireNone(String lock, LockedMethod method) {
-        if (TRANSACTION_ID != null && ReflectionUtils.invokeMethod(TRANSACTION_ID, null) != null && !suspends(method)) {
-            throw new IllegalStateException("Cannot acquire " + LockRequest.of(lock) + " for "
-                    + LockedMethod.describe(method.method()) + " inside a caller's @DSTransactional, because the lock"
-                    + " would be released before the commit. Add this @DistributedLock to the method that begins"
-                    + " that transaction");
+        if (isActive() && !suspends(method)) {
+            throw refusal(
+                    LockRequest.of(lock) + " for " + LockedMethod.describe(method.method()),
+                    "Add this @DistributedLock to the method that begins that transaction");
         }
+    }
+
+    /** Throws if the thread, which has taken this lock from a client, is in such a transaction. */
+    static void requireNone(String lock) {
+        if (isActive()) {
+            throw refusal(LockRequest.of(lock).toString(), "Take the lock before that transaction begins");
+        }
+    }
+
+    private static boolean isActive() {
+        return TRANSACTION_ID != null && ReflectionUtils.invokeMethod(TRANSACTION_ID, null) != null;
+    }
+
+    private static IllegalStateException refusal(String request, String remedy) {
+        return new IllegalStateException(
+                "Cannot acquire " + request + " inside a caller's @DSTransactional, because the lock"
+                        + " would be released before the commit. " + remedy);
     }
 
     private static boolean suspends(LockedMethod method) {
