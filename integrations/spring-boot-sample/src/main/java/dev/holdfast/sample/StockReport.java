@@ -18,7 +18,7 @@ class StockReport {
     }
 
     @Scheduled(cron = "${report.cron:0 * * * * *}", zone = "UTC")
-    @DistributedLock(name = "stock-report", skipIfBusy = true, retryFor = "10s", holdAtLeast = "30s", maxHold = "50s")
+    @DistributedLock(name = "stock-report", skipIfBusy = true)
     public void report() {
         LOG.log(System.Logger.Level.INFO, "Units in stock: " + inventory.stock(1));
     }

@@ -27,28 +27,24 @@ import java.lang.annotation.Target;
  *
  * <p><b>Setup.</b> Add {@code holdfast-spring-boot-starter} and one provider to your build, and name the lock server in
  * a property, such as {@code holdfast.uri=redis://localhost:6379}. Tests can use {@code holdfast.uri=memory:}. As with
- * {@code @Transactional}, calls on {@code this} bypass the annotation.
+ * {@code @Transactional}, a call on {@code this} would bypass the annotation, so startup fails if the starter finds one.
  *
- * <p><b>A scheduled job.</b> With {@code @EnableScheduling}, and a {@code spring.task.scheduling.pool.size} that gives
- * each job a thread, this job runs on one instance per tick:
+ * <p><b>A scheduled job.</b> With {@code @EnableScheduling}, this job runs on one instance per tick:
  *
  * <pre>{@code
  * @Scheduled(cron = "0 0 * * * *", zone = "UTC")
- * @DistributedLock(name = "hourly-report", skipIfBusy = true, retryFor = "10s", holdAtLeast = "30s", maxHold = "50m")
+ * @DistributedLock(name = "hourly-report", skipIfBusy = true)
  * public void sendReport() {
  *     report();
  * }
  * }</pre>
  *
- * <p>Every job needs {@link #skipIfBusy}, which makes the other instances skip the tick, and {@link #holdAtLeast}, which
- * keeps a late instance from repeating it. {@link #retryFor} outlasts a short outage of the lock server. {@link #maxHold}
- * frees the lock if the job hangs; leave it out if a slow run must keep its lock. Keep {@code maxHold}, and the sum of
- * the other two durations, below the interval. Use {@code cron}, because {@code fixedRate} and {@code fixedDelay} count
- * from each instance's start. The lock does not record ticks, so a failed tick is not repeated, and a tick can run twice
- * if the lock ends early.
+ * <p>The scheduler's call first takes a second lock, the tick's mark, which keeps a late instance out until the next tick. A
+ * call by hand takes no mark, and {@code fixedRate} and {@code fixedDelay} have no ticks. A failed run is not repeated. A
+ * repeating job with an exclusive lock must set {@link #skipIfBusy}, or {@link #waitUpTo} to run on each instance in turn.
  *
  * <p><b>Older reads.</b> The call throws {@link IllegalStateException} if it would take a new lock in a caller's
- * transaction that has used a table at {@code REPEATABLE READ}, MySQL's default. Run that transaction at {@code
+ * transaction that has run a statement at {@code REPEATABLE READ}, MySQL's default. Run that transaction at {@code
  * READ_COMMITTED}. A transaction rolls back if it relies on a Hibernate entity that has changed between its loading and
  * the lock.
  *
@@ -62,7 +58,7 @@ import java.lang.annotation.Target;
  *
  * <p><b>Reactor and Kotlin.</b> A method that returns a {@code Mono} or {@code Flux} acquires the lock for each
  * subscription, and a suspending function for each call, without blocking a thread. The lock is held until the work
- * ends or is cancelled. A lost lease cancels the work, which then fails with {@link LeaseLostException}.
+ * ends; see {@link #onCancel}. A lost lease cancels the work, which then fails with {@link LeaseLostException}.
  *
  * <p><b>Several locks.</b> Several annotations on a method, direct or composed, acquire all their locks together. They
  * must agree on {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest
@@ -110,19 +106,15 @@ public @interface DistributedLock {
 
     /**
      * How long a call that does not wait {@linkplain dev.holdfast.lock.LockRequest#retryFor retries during an outage}. A
-     * busy lock still ends the call at once. The method needs one name, and no wait or {@link #permits}. For a scheduled
-     * job, lengthen {@link #holdAtLeast} by the same time.
+     * busy lock still ends the call at once. The method needs one name, and no wait or {@link #permits}. A cron job with
+     * {@link #skipIfBusy} retries for at least 10 s.
      */
     String retryFor() default "";
 
     /** The lease, which is renewed while the lock is held. The default is 30 s. */
     String lease() default "";
 
-    /**
-     * How long the lock stays taken after the grant, even if the method returns earlier. For a scheduled job, choose a
-     * time that is longer than an instance can be late. Another job can also make an instance late, because Spring
-     * Boot's scheduler has one thread by default.
-     */
+    /** How long the lock stays taken after the grant, even if the method returns earlier. */
     String holdAtLeast() default "";
 
     /**
@@ -145,7 +137,8 @@ public @interface DistributedLock {
     boolean shared() default false;
 
     /**
-     * Whether a busy lock skips the method instead of throwing. The method must return void, an Optional, a Mono or a
+     * Whether a busy lock skips the method instead of throwing. A cron job then runs once per tick.
+     * The method must return void, an Optional, a Mono or a
      * Flux, and the result is then empty. A suspending function must return Unit or a nullable type.
      */
     boolean skipIfBusy() default false;
@@ -153,8 +146,9 @@ public @interface DistributedLock {
     /**
      * What a caller's cancellation does to a started {@code Mono} or suspending function. With {@code "finish"}, the work
      * runs to its end under the lock. With {@code "cancel"}, the work is cancelled, and a request in flight can outlast
-     * the lock. The default is the property {@code holdfast.on-cancel}, or else to cancel with one warning. A
-     * {@code Flux}, and a call in its caller's transaction, are always cancelled.
+     * the lock. The default is the property {@code holdfast.on-cancel}. Without either, a method with a transaction is
+     * cancelled and rolled back, and any other may finish for 30 s. A {@code Flux}, and a call in its caller's transaction,
+     * are always cancelled.
      */
     String onCancel() default "";
 

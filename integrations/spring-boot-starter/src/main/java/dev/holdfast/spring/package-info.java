@@ -7,9 +7,11 @@
  *
  * <ul>
  *   <li>{@code lifecycle}: startup checks, health, and the order in which lock clients open and close.
- *   <li>{@code advice}: the interceptor, through which every annotated call enters.
+ *   <li>{@code advice}: the interceptor, through which every annotated call enters, and the checks of a bean's proxy.
  *   <li>{@code fence}: {@code fenced = true}. Only the configuration in this package refers to it.
  *   <li>{@code blocking} and {@code reactive}: the course of one call, and the span of a blocking acquisition.
+ *   <li>{@code tick}: the marks by which a cron job runs once per tick.
+ *   <li>{@code cache}: the writes of Redis caches, which must end before a release.
  *   <li>{@code transaction}: the listener on Spring's transaction managers, {@code @Transactional}, and JPA.
  *   <li>{@code entity}: the check of Hibernate's entities that were loaded before a lock.
  *   <li>{@code scope}: the locks that a thread's calls and transactions hold, and {@code CallGuard}, through which the

@@ -202,23 +202,6 @@ class AnnotationAttributesTest {
         assertRefused(Configurable.class, Map.of("test.name", name), text);
     }
 
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            order:{id}    | order:{id}   | 'order:' + #id
-            order:{0}     | order:{0}    | 'order:' + #p0
-            'order:#id'   | order:#id    | 'order:' + #id
-            'order:{id}'  | order:{id}   | 'order:' + #id
-            @keys.prefix  | @keys.prefix | (@keys.prefix)
-            """)
-    void warnsOnceAboutTextThatLooksLikeAReference(String name, String locked, String suggestion) throws Exception {
-        try (LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class)) {
-            Configurable bean = start(Configurable.class, Map.of("test.name", name));
-            assertThat(warnings.messages()).singleElement().asString().contains(suggestion);
-            assertThat(bean.run(1, this::held)).containsExactly(locked);
-            assertThat(warnings.messages()).hasSize(1);
-        }
-    }
-
     @Test
     void refusesContradictoryLimitsAtStartup() {
         assertRefused(Configurable.class, Map.of("test.min", "1m", "test.max", "10s"), "holdAtLeast");

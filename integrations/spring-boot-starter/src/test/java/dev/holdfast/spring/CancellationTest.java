@@ -9,9 +9,11 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -128,23 +130,39 @@ class CancellationTest extends ReactiveFixture {
     }
 
     @Test
-    void onlyAMethodWithoutTheSettingWarnsAndOnlyOnce() throws Exception {
-        assertThat(jobs.unset(CompletableFuture.completedFuture("done")).flux().blockFirst())
-                .isEqualTo("done");
-        assertThat(cancelOnceStarted(jobs::cancelling)).isCancelled();
+    void byDefaultStartedWorkFinishesUnderItsLock() throws Exception {
+        var running = cancelOnceStarted(jobs::unset);
+        assertStaysHeld("x");
+        assertThat(running.complete("done")).isTrue();
+        awaitFree("x");
         assertThat(warnings.messages()).isEmpty();
-        assertThat(cancelOnceStarted(jobs::unset)).isCancelled();
-        assertThat(cancelOnceStarted(jobs::unset)).isCancelled();
-        assertThat(warnings.messages()).singleElement().asString().contains("unset", "onCancel", "holdfast.on-cancel");
     }
 
     @Test
-    void thePropertyIsTheDefault() {
-        application.withPropertyValues("holdfast.on-cancel=finish").run(started -> {
+    void byDefaultATransactionRollsBack() throws Exception {
+        var running = cancelOnceStarted(each -> service.transactional(lease -> Mono.fromFuture(each)));
+        awaitFree("x");
+        assertThat(running).isCancelled();
+        assertThat(transactions.steps).containsExactly("begin", "rollback");
+    }
+
+    @Test
+    @Tag("full")
+    void byDefaultWorkThatNeverEndsIsStopped() throws Exception {
+        var running = cancelOnceStarted(jobs::unset);
+        assertThatThrownBy(running::get).isInstanceOf(CancellationException.class);
+        awaitFree("x");
+        assertThat(warnings.messages()).singleElement().asString().contains("unset was stopped 30 s after");
+    }
+
+    @Test
+    void thePropertyIsTheDefault() throws Exception {
+        application.withPropertyValues("holdfast.on-cancel=cancel").run(started -> {
             Jobs bean = started.getBean(Jobs.class);
-            assertThat(cancelOnceStarted(bean::cancelling)).isCancelled();
-            assertThat(cancelOnceStarted(bean::unset).complete("done")).isTrue();
+            assertThat(cancelOnceStarted(bean::withLongLease).complete("done")).isTrue();
+            assertThat(cancelOnceStarted(bean::unset)).isCancelled();
         });
+        assertThat(cancelOnceStarted(jobs::cancelling)).isCancelled();
     }
 
     @Test

@@ -44,7 +44,7 @@ abstract class ReactiveFixture {
     interface Work<T> extends Function<Lease, Mono<T>> {}
 
     static class Service {
-        @DistributedLock(name = "#name", waitUpTo = "1h")
+        @DistributedLock(name = "#name", waitUpTo = "1h", onCancel = "cancel")
         public <T> Mono<T> mono(String name, Work<T> work) {
             return work.apply(CurrentLock.lease());
         }
@@ -71,7 +71,7 @@ abstract class ReactiveFixture {
                     CurrentLock.lease("x").name() + CurrentLock.lease("y").name());
         }
 
-        @DistributedLock(name = "x", permits = 2, skipIfBusy = true)
+        @DistributedLock(name = "x", permits = 2, skipIfBusy = true, onCancel = "cancel")
         public <T> Mono<T> permit(Work<T> work) {
             return work.apply(CurrentLock.lease());
         }

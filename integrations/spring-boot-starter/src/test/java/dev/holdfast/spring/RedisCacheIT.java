@@ -11,11 +11,13 @@ import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -29,6 +31,8 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.ClassUtils;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.ClientPauseMode;
 
@@ -68,6 +72,20 @@ class RedisCacheIT {
         public void credit(Account bean) {
             stored.set(bean.balance() + 1);
         }
+
+        @CacheEvict(cacheNames = "balances", key = "1")
+        @DistributedLock(name = "account:1", waitUpTo = "1s")
+        public Mono<Integer> creditOnEventLoop(Account bean) {
+            int balance = bean.balance();
+            return Mono.fromSupplier(() -> stored.getAndSet(balance + 1)).subscribeOn(Schedulers.parallel());
+        }
+
+        @CacheEvict(cacheNames = "balances", key = "1")
+        @DistributedLock(name = "account:1", waitUpTo = "1s")
+        public CompletableFuture<Integer> creditLater(Account bean, CompletableFuture<?> start) {
+            int balance = bean.balance();
+            return start.thenApply(started -> stored.getAndSet(balance + 1));
+        }
     }
 
     private AnnotationConfigApplicationContext start() {
@@ -87,6 +105,25 @@ class RedisCacheIT {
 
     @Test
     void theNextHolderDoesNotReadAValueWhoseEvictionIsDelayed() throws Exception {
+        assertNoLostUpdate(holder -> Background.start(Executors.callable(() -> holder.credit(holder))));
+    }
+
+    @Test
+    void aMonoKeepsItsLockUntilTheEviction() throws Exception {
+        assertNoLostUpdate(holder -> holder.creditOnEventLoop(holder).toFuture());
+    }
+
+    @Test
+    void aFutureKeepsItsLockUntilTheEviction() throws Exception {
+        assertNoLostUpdate(holder -> {
+            CompletableFuture<Boolean> start = new CompletableFuture<>();
+            Future<?> credit = holder.creditLater(holder, start);
+            Schedulers.parallel().schedule(() -> start.complete(true));
+            return credit;
+        });
+    }
+
+    private void assertNoLostUpdate(Function<Account, Future<?>> startCredit) throws Exception {
         Account holder = first.getBean(Account.class);
         Account rival = second.getBean(Account.class);
         holder.balance();
@@ -94,7 +131,7 @@ class RedisCacheIT {
         rival.balance();
 
         operator.clientPause(60_000, ClientPauseMode.WRITE);
-        Future<?> credit = Background.start(Executors.callable(() -> holder.credit(holder)));
+        Future<?> credit = startCredit.apply(holder);
         Wait.until("the eviction is delayed", () -> !operator.info("clients").contains("blocked_clients:0"));
         try {
             rival.credit(rival);

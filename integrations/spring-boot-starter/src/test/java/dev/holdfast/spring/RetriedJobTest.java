@@ -4,24 +4,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockClient;
-import dev.holdfast.lock.testing.LoggedWarnings;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.resilience.annotation.EnableResilientMethods;
 import org.springframework.resilience.annotation.Retryable;
 
-/** Tests Spring Framework's {@code @Retryable} with the attributes of the job recipe. */
-@Isolated("other applications log to the same logger, and reset it")
+/** Tests Spring Framework's {@code @Retryable} with skipIfBusy and holdAtLeast. */
 class RetriedJobTest {
-    private final LoggedWarnings warnings = new LoggedWarnings(DistributedLock.class);
     private final List<Long> attempts = new ArrayList<>();
     private final ApplicationContextRunner application = new ApplicationContextRunner()
             .withUserConfiguration(LockAnnotationConfiguration.class, Retries.class)
@@ -82,22 +77,10 @@ class RetriedJobTest {
         }
     }
 
-    @AfterEach
-    void stopCollecting() {
-        warnings.close();
-    }
-
     @ParameterizedTest
     @ValueSource(classes = {OnMethod.class, OnOverriddenMethod.class, OnClass.class, Composed.class})
-    void warnsAtStartupOfARetryThatIsSkipped(Class<? extends Job> type) {
-        application.withBean(type).run(context -> {
-            List<String> atStartup = retryWarnings();
-            context.getBean(type).run(this::fail);
-
-            assertThat(attempts).hasSize(1);
-            assertThat(atStartup).singleElement().asString().contains(".run", "holdAtLeast", "another bean");
-            assertThat(retryWarnings()).isEqualTo(atStartup);
-        });
+    void aRetryThatWouldBeSkippedIsRefused(Class<? extends Job> type) {
+        assertThat(Startups.refusal(application.withBean(type))).contains(".run", "holdAtLeast", "another bean");
     }
 
     @Test
@@ -107,7 +90,6 @@ class RetriedJobTest {
             assertThatThrownBy(() -> context.getBean(Job.class).run(() -> reports.send(this::fail)))
                     .isInstanceOf(ArithmeticException.class);
             assertThat(attempts).hasSize(4).containsOnly(attempts.get(0));
-            assertThat(retryWarnings()).isEmpty();
         });
     }
 
@@ -118,18 +100,11 @@ class RetriedJobTest {
             assertThatThrownBy(() -> jobs.withoutMinimumHold(this::fail)).isInstanceOf(ArithmeticException.class);
             assertThatThrownBy(() -> jobs.withoutSkipping(this::fail)).isInstanceOf(ArithmeticException.class);
             assertThat(attempts).hasSize(8);
-            assertThat(retryWarnings()).isEmpty();
         });
     }
 
     private void fail() {
         attempts.add(CurrentLock.lease().token());
         throw new ArithmeticException();
-    }
-
-    private List<String> retryWarnings() {
-        return warnings.messages().stream()
-                .filter(message -> message.contains("@Retryable"))
-                .toList();
     }
 }

@@ -32,7 +32,7 @@ import org.springframework.transaction.annotation.Transactional
 class CoroutineCases : AutoCloseable {
     @EnableTransactionManagement
     open class Service {
-        @DistributedLock(name = ["'sku:' + #sku"], waitUpTo = "1h")
+        @DistributedLock(name = ["'sku:' + #sku"], waitUpTo = "1h", onCancel = "cancel")
         open suspend fun <T> locked(sku: Int, work: suspend () -> T): T = work()
 
         @DistributedLock(name = ["sku:1"], shared = true, waitUpTo = "1h")
@@ -50,7 +50,7 @@ class CoroutineCases : AutoCloseable {
         @DistributedLock(name = ["sku:1"], maxHold = "1s")
         open suspend fun limited(work: suspend () -> Unit) = work()
 
-        @DistributedLock(name = ["sku:1"], onCancel = "finish")
+        @DistributedLock(name = ["sku:1"])
         open suspend fun finishing(work: suspend () -> Unit) = work()
 
         @Transactional

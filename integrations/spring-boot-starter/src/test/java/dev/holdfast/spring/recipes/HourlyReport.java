@@ -20,7 +20,7 @@ public class HourlyReport {
     }
 
     @Scheduled(cron = "0 0 * * * *", zone = "UTC")
-    @DistributedLock(name = "hourly-report", skipIfBusy = true, retryFor = "10s", holdAtLeast = "30s", maxHold = "50m")
+    @DistributedLock(name = "hourly-report", skipIfBusy = true)
     public void send() throws InterruptedException {
         reports.send();
     }

@@ -40,10 +40,9 @@ public final class ReactiveAdvisors implements SmartInstantiationAwareBeanPostPr
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof Advised proxy
-                && Stream.of(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() instanceof LockInterceptor)
-                && Stream.of(proxy.getAdvisors()).noneMatch(Innermost.class::isInstance)) {
-            Class<?> type = AopUtils.getTargetClass(bean);
+        Advised proxy = LockInterceptor.proxyIn(bean);
+        if (proxy != null && Stream.of(proxy.getAdvisors()).noneMatch(Innermost.class::isInstance)) {
+            Class<?> type = AopUtils.getTargetClass(proxy);
             Innermost innermost = new Innermost(methods, ignoredByTransactions);
             Method[] reactive = ReflectionUtils.getUniqueDeclaredMethods(
                     type, ReflectionUtils.USER_DECLARED_METHODS.and(method -> innermost.matches(method, type)));

@@ -11,6 +11,7 @@ import dev.holdfast.spring.internal.scope.CallOwner;
 import dev.holdfast.spring.internal.scope.LockScope;
 import dev.holdfast.spring.internal.scope.SharedPermit;
 import dev.holdfast.spring.internal.scope.ThreadScopes;
+import dev.holdfast.spring.internal.tick.Tick;
 import java.lang.reflect.Method;
 import java.util.HashMap;
 import java.util.List;
@@ -32,13 +33,18 @@ final class ScopeAcquisition {
      */
     static @Nullable LockScope acquire(
             LockedMethod method,
-            List<LockRequest> requests,
+            List<LockRequest> unclaimed,
+            Tick tick,
             CallGuard guard,
             Consumer<String> beforeNewLock,
             Method declared)
             throws InterruptedException {
         LockClient client = method.client();
         try {
+            List<LockRequest> requests = tick.claim(method, unclaimed).orElse(null);
+            if (requests == null) {
+                return null;
+            }
             Map<String, Object> owners = owners(method, requests, guard, beforeNewLock);
             if (owners == null) {
                 return null;

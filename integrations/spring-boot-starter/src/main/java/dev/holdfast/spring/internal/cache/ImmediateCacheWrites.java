@@ -1,6 +1,10 @@
 package dev.holdfast.spring.internal.cache;
 
+import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.DirectFieldAccessor;
@@ -11,7 +15,8 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Makes the caches of a {@link RedisCacheManager} wait for their writes and evictions, on every thread that may block.
+ * Makes the caches of a {@link RedisCacheManager} wait for their writes and evictions, on every thread that may block. Those
+ * of other threads become {@link BackgroundWrites}.
  *
  * <p>With Lettuce, Spring Data Redis 4 writes in the background. An eviction can then reach Redis after the release, and
  * the next holder reads the old value. A manager offers no way to replace its writer, and the writer none to copy its
@@ -20,7 +25,9 @@ import reactor.core.scheduler.Schedulers;
 public final class ImmediateCacheWrites implements BeanPostProcessor {
     private static final String WRITER = "cacheWriter";
     private static final String IN_BACKGROUND = "asynchronousWrites";
+    private static final String BACKGROUND_WRITER = "asyncCacheWriter";
     private static final String STATISTICS = "statistics";
+    private static final Set<String> CHANGING = Set.of("put", "evict", "evictIfPresent", "clear", "invalidate");
     private static final String NETTY_THREAD = "FastThreadLocalThread";
 
     /** Runs before the manager creates its caches, which each keep the writer. */
@@ -34,6 +41,7 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
                     && read(new DirectFieldAccessor(writer), STATISTICS) instanceof CacheStatisticsCollector same) {
                 RedisCacheWriter immediate = writer.withStatisticsCollector(same);
                 new DirectFieldAccessor(immediate).setPropertyValue(IN_BACKGROUND, false);
+                trackWrites(new DirectFieldAccessor(writer));
                 manager.setPropertyValue(WRITER, chooseByThread(immediate, writer));
             }
         }
@@ -48,8 +56,30 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
         return Proxy.newProxyInstance(
                 RedisCacheWriter.class.getClassLoader(),
                 new Class<?>[] {RedisCacheWriter.class},
-                (proxy, method, arguments) -> AopUtils.invokeJoinpointUsingReflection(
-                        isOnEventLoop() ? background : immediate, method, arguments));
+                (proxy, method, arguments) -> {
+                    boolean mayBlock = !isOnEventLoop();
+                    if (mayBlock && CHANGING.contains(method.getName())) {
+                        // The two writers have separate connections, so an older value could overtake this eviction.
+                        BackgroundWrites.ended().join();
+                    }
+                    return AopUtils.invokeJoinpointUsingReflection(
+                            mayBlock ? immediate : background, method, arguments);
+                });
+    }
+
+    private static void trackWrites(DirectFieldAccessor writer) {
+        Object sender = Objects.requireNonNull(writer.getPropertyValue(BACKGROUND_WRITER));
+        Class<?> type = Objects.requireNonNull(writer.getPropertyType(BACKGROUND_WRITER));
+        InvocationHandler tracking = (proxy, method, arguments) -> {
+            Object result = AopUtils.invokeJoinpointUsingReflection(sender, method, arguments);
+            if (result instanceof CompletableFuture<?> write
+                    && !method.getName().equals("retrieve")) {
+                BackgroundWrites.add(write);
+            }
+            return result;
+        };
+        writer.setPropertyValue(
+                BACKGROUND_WRITER, Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, tracking));
     }
 
     /** Lettuce's event loop, on which a reactive method's cache miss continues, would wait for itself. */

@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.springframework.aop.framework.Advised;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ApplicationListener;
@@ -63,10 +62,7 @@ public final class ShutdownOrder implements ApplicationListener<ContextClosedEve
     }
 
     private Stream<String> annotatedBeans() {
-        return newestFirst()
-                .filter(name -> beans.getSingleton(name) instanceof Advised proxy
-                        && Stream.of(proxy.getAdvisors())
-                                .anyMatch(advisor -> advisor.getAdvice() instanceof LockInterceptor));
+        return newestFirst().filter(name -> LockInterceptor.proxyIn(beans.getSingleton(name)) != null);
     }
 
     private Stream<String> newestFirst() {

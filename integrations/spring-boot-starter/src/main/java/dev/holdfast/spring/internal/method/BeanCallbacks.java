@@ -16,8 +16,8 @@ import org.springframework.util.ClassUtils;
 final class BeanCallbacks {
     static final String PROBLEM =
             "Spring calls this method without the lock, because no proxy intercepts the injection,"
-                    + " initialization or destruction of a bean. Move the annotation to a method of another bean and call that"
-                    + " one, or use a LockClient";
+                    + " initialization or destruction of a bean. Move the annotated work to a method of another bean, and"
+                    + " call that one";
 
     private static final Set<String> ANNOTATIONS = Set.of(
             "org.springframework.beans.factory.annotation.Autowired",

@@ -2,7 +2,6 @@ package dev.holdfast.spring.internal.method;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
-import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
@@ -14,7 +13,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.env.Environment;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -32,22 +30,11 @@ public final class LockedMethod {
         this.method = method;
         this.targetClass = targetClass;
         log = new MethodLog(method);
-        settings = new AnnotationParser(method, targetClass, environment, beans).parse(log);
+        settings = new AnnotationParser(method, targetClass, environment, beans).parse();
         reactive = MethodSignature.isReactive(method);
         client = SingletonSupplier.of(() -> settings.client().isEmpty()
                 ? beans.getBean(LockClient.class)
                 : beans.getBean(settings.client(), LockClient.class))::obtain;
-        if (skipIfBusy() && hasHoldAtLeast() && (isRetryable(method) || isRetryable(targetClass))) {
-            log.warn("@Retryable runs outside the lock, so a retry within holdAtLeast finds the lock busy. skipIfBusy"
-                    + " then skips the retry, and the method's exception is lost. Move @Retryable and any @Transactional"
-                    + " to another bean that this method calls");
-        }
-    }
-
-    /** Finds the annotation by name, because Spring Framework 6 lacks it. */
-    private static boolean isRetryable(AnnotatedElement element) {
-        return MergedAnnotations.from(element, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)
-                .isPresent("org.springframework.resilience.annotation.Retryable");
     }
 
     /**
@@ -57,7 +44,7 @@ public final class LockedMethod {
     public List<LockRequest> requests(Object target, @Nullable Object[] arguments) {
         Map<String, NamedLock> byName = new TreeMap<>();
         for (NamedLock lock : settings.locks()) {
-            for (String name : lock.name().evaluate(target, arguments, log::warnOfJoinedName)) {
+            for (String name : lock.name().evaluate(target, arguments)) {
                 byName.merge(name, lock, (first, second) -> {
                     if (!first.durations().equals(second.durations())) {
                         throw new IllegalArgumentException(
@@ -82,9 +69,10 @@ public final class LockedMethod {
     /** Refuses a call that would reenter a lock with another number of permits, and so could wait for its caller. */
     public void requireSamePermits(LockRequest request, int held) {
         if (permits() != held) {
-            throw new IllegalArgumentException(describe(method) + " has permits = " + permits()
-                    + ", but its caller holds " + request.name() + " with permits = " + held
-                    + "; give this method's lock another name" + MethodLog.RENAMING);
+            throw new IllegalArgumentException(
+                    describe(method) + " has permits = " + permits()
+                            + ", but its caller holds " + request.name() + " with permits = " + held
+                            + "; give this method's lock another name, and stop the old instances before you deploy that change");
         }
     }
 
@@ -150,8 +138,24 @@ public final class LockedMethod {
         return settings.skipIfBusy();
     }
 
-    boolean hasHoldAtLeast() {
-        return settings.locks().stream().anyMatch(lock -> lock.holdAtLeast().isPresent());
+    public boolean statesWait() {
+        return settings.statesWait();
+    }
+
+    /** Returns how long a call retries in an outage. At most one of the two attributes is positive. */
+    public Duration retryTime() {
+        return settings.waitUpTo().plus(settings.retryFor());
+    }
+
+    /** Returns whether one of the method's locks admits only one holder. */
+    public boolean isExclusive() {
+        return permits() == 1 && !settings.locks().stream().allMatch(NamedLock::shared);
+    }
+
+    /** Returns false only if the annotations show that the other method has a lock which this one lacks. */
+    boolean mayHoldLocksOf(LockedMethod other) {
+        return other.settings.locks().stream()
+                .allMatch(needed -> settings.locks().stream().anyMatch(held -> held.mayCover(needed)));
     }
 
     public boolean isFenced() {

@@ -7,10 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -56,7 +54,7 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
         for (LockedMethod locked : Objects.requireNonNull(validated.get(type))) {
             BeanDefinition definition = beans.containsBeanDefinition(name) ? beans.getMergedBeanDefinition(name) : null;
             if (BeanCallbacks.isCallback(locked.method(), type, definition)) {
-                locked.log().errorOnce(BeanCallbacks.PROBLEM);
+                throw refusal(locked.method(), BeanCallbacks.PROBLEM);
             }
         }
         return bean;
@@ -79,6 +77,7 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
                 method -> found.add(get(method, type)),
                 ReflectionUtils.USER_DECLARED_METHODS.and(
                         method -> !LockAnnotations.of(method).isEmpty()));
+        SelfCalls.check(type, found);
         if (started) {
             found.forEach(prepare);
         }
@@ -97,7 +96,7 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
      *
      * @throws LockConfigurationException if the method cannot be locked as annotated
      */
-    private LockedMethod get(Method method, Class<?> targetClass) {
+    public LockedMethod get(Method method, Class<?> targetClass) {
         Method specific = AopUtils.getMostSpecificMethod(method, targetClass);
         return methods.computeIfAbsent(new MethodClassKey(specific, targetClass), key -> {
             try {
@@ -112,12 +111,9 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
         return get(call.getMethod(), AopUtils.getTargetClass(Objects.requireNonNull(call.getThis())));
     }
 
-    /** Returns the qualified names of the methods that set {@code holdAtLeast}. */
-    public Set<String> namesWithHoldAtLeast() {
-        return methods.values().stream()
-                .filter(LockedMethod::hasHoldAtLeast)
-                .map(locked -> LockedMethod.describe(locked.method()))
-                .collect(Collectors.toSet());
+    /** Returns whether a bean of this class has been initialized, and has annotated methods. */
+    public boolean hasValidated(Class<?> type) {
+        return !validated.getOrDefault(type, List.of()).isEmpty();
     }
 
     public static LockConfigurationException refusal(Method method, String problem) {

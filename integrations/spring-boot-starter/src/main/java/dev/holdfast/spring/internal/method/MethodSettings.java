@@ -6,12 +6,14 @@ import java.util.List;
 /**
  * The merged attributes of a method's annotations.
  *
+ * @param statesWait whether an annotation sets {@code waitUpTo}
  * @param onCancel either "finish" or "cancel", or empty if the application has not chosen
  * @param client the name of the client's bean, or empty for the only or primary client
  */
 record MethodSettings(
         List<NamedLock> locks,
         Duration waitUpTo,
+        boolean statesWait,
         Duration retryFor,
         boolean skipIfBusy,
         int permits,

@@ -21,6 +21,10 @@ record NamedLock(
         return maxHold.map(request::maxHold).orElse(request);
     }
 
+    boolean mayCover(NamedLock other) {
+        return (!shared || other.shared) && name.mayEqual(other.name);
+    }
+
     List<Optional<Duration>> durations() {
         return List.of(lease, holdAtLeast, maxHold);
     }

@@ -7,7 +7,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.BeanFactory;
@@ -22,6 +21,7 @@ import org.springframework.expression.TypeConverter;
 import org.springframework.expression.spel.ExpressionState;
 import org.springframework.expression.spel.SpelNode;
 import org.springframework.expression.spel.ast.OpPlus;
+import org.springframework.expression.spel.ast.StringLiteral;
 import org.springframework.expression.spel.standard.SpelExpression;
 import org.springframework.expression.spel.support.StandardEvaluationContext;
 import org.springframework.expression.spel.support.StandardTypeConverter;
@@ -44,17 +44,13 @@ public final class NameExpression {
         this.beans = beans;
     }
 
-    /**
-     * Returns the lock names for one call.
-     *
-     * @param onJoined receives the expression if it has joined the elements of a collection or an array into one name
-     */
-    public List<String> evaluate(Object target, @Nullable Object[] arguments, Consumer<String> onJoined) {
+    /** Returns the lock names for one call. */
+    public List<String> evaluate(Object target, @Nullable Object[] arguments) {
         if (expression == null) {
             return List.of(text);
         }
         StandardEvaluationContext context = context(target, arguments);
-        context.setTypeConverter(reportingJoins(onJoined));
+        context.setTypeConverter(refusingJoins());
         Object value = expression.getValue(context);
         Collection<?> values = value instanceof Collection<?> collection
                 ? collection
@@ -86,6 +82,46 @@ public final class NameExpression {
         return names;
     }
 
+    /** Returns false only if the constant beginnings of the two names show that they always differ. */
+    public boolean mayEqual(NameExpression other) {
+        return mayBeginWith(other.prefix()) && other.mayBeginWith(prefix());
+    }
+
+    private boolean mayBeginWith(String start) {
+        boolean constant = expression == null || expression.getAST() instanceof StringLiteral;
+        return prefix().startsWith(start) || (!constant && start.startsWith(prefix()));
+    }
+
+    private String prefix() {
+        if (expression == null) {
+            return text;
+        }
+        SpelNode first = expression.getAST();
+        while (first instanceof OpPlus) {
+            first = first.getChild(0);
+        }
+        return first instanceof StringLiteral literal
+                ? String.valueOf(literal.getLiteralValue().getValue())
+                : "";
+    }
+
+    /** Bytes and characters make up one ID. */
+    static boolean hasElements(Class<?> type) {
+        return Collection.class.isAssignableFrom(type)
+                || (type.isArray() && type != byte[].class && type != char[].class);
+    }
+
+    /** Returns the problem of a name that turns this operand into text, and its remedy. */
+    static String joins(String operand) {
+        return "joins a collection or an array into one lock, so calls that share only some elements would run together."
+                + " Lock each element, as in \"" + operand
+                + ".!['order:' + #this]\", and stop the old instances before you"
+                + " deploy those other locks. To keep today's lock, write the operand as"
+                + " \"T(org.springframework.core.convert.support.DefaultConversionService).sharedInstance.convert("
+                + operand
+                + ", T(String))\"";
+    }
+
     private StandardEvaluationContext context(Object target, @Nullable Object[] arguments) {
         StandardEvaluationContext context = new MethodBasedEvaluationContext(target, method, arguments, PARAMETERS);
         context.setBeanResolver(new BeanFactoryResolver(beans));
@@ -93,13 +129,13 @@ public final class NameExpression {
     }
 
     /** SpEL converts an operand of + to text, and so turns 'product:' + #ids into the single name product:1,2. */
-    private TypeConverter reportingJoins(Consumer<String> onJoined) {
+    private TypeConverter refusingJoins() {
         return new StandardTypeConverter() {
             @Override
             public @Nullable Object convertValue(
                     @Nullable Object value, @Nullable TypeDescriptor from, TypeDescriptor to) {
-                if (to.getType() == String.class && (value instanceof Collection<?> || ObjectUtils.isArray(value))) {
-                    onJoined.accept(text);
+                if (to.getType() == String.class && value != null && hasElements(value.getClass())) {
+                    throw invalid(joins("#ids"));
                 }
                 return super.convertValue(value, from, to);
             }

@@ -1,13 +1,19 @@
 package dev.holdfast.spring.internal.reactive;
 
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.spring.DistributedLock;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
+import dev.holdfast.spring.internal.tick.Tick;
+import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -15,8 +21,10 @@ import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.interceptor.ExposeInvocationInterceptor;
 import org.springframework.core.KotlinDetector;
 import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 
 /**
@@ -26,10 +34,8 @@ import reactor.util.context.Context;
  * <p>{@link #lock} runs outside the method's transaction, and {@link #run} inside it.
  */
 public final class ReactiveLocking {
-    private static final String CANCELLED =
-            "the caller cancelled running work, so a request in flight may take effect after the lock is released."
-                    + " Set onCancel = \"finish\" or holdfast.on-cancel=finish to let the work finish under its lock,"
-                    + " or choose cancel to accept the risk";
+    /** How long cancelled work may go on by default. Work that never ends relies on its cancellation. */
+    private static final Duration FINISH_LIMIT = Duration.ofSeconds(30);
 
     private ReactiveLocking() {}
 
@@ -37,6 +43,38 @@ public final class ReactiveLocking {
     public static Object lock(LockedMethod method, MethodInvocation call) {
         return asDeclared(method, Flux.deferContextual(context -> {
             var requests = method.requests(Objects.requireNonNull(call.getThis()), call.getArguments());
+            Tick tick = Objects.requireNonNull(context.getOrDefault(method, Tick.of(call)));
+            return tick.needsMark(method)
+                    ? claimAndLock(method, call, requests, tick)
+                    : lock(method, call, requests, tick);
+        }));
+    }
+
+    /** Gives each subscription to the result of a scheduled method its tick. */
+    public static Object withTicks(LockedMethod method, Object result, Supplier<Tick> ticks) {
+        return asDeclared(
+                method,
+                Flux.<Object>from((Publisher<?>) result).contextWrite(context -> context.put(method, ticks.get())));
+    }
+
+    /** The claim and the return of a mark block, so they run on other threads than Reactor's own. */
+    private static Flux<Object> claimAndLock(
+            LockedMethod method, MethodInvocation call, List<LockRequest> requests, Tick tick) {
+        Mono<Void> giveBack = Mono.<Void>fromRunnable(tick::giveBack).subscribeOn(Schedulers.boundedElastic());
+        Mono<Optional<List<LockRequest>>> claim = Mono.fromCallable(() -> tick.claim(method, requests))
+                .doOnDiscard(Optional.class, claimedAfterCancellation -> tick.giveBack())
+                .subscribeOn(Schedulers.boundedElastic());
+        return Flux.usingWhen(
+                Mono.just(tick),
+                ignored -> claim.flatMapMany(claimed -> claimed.isPresent()
+                        ? lock(method, call, claimed.get(), tick)
+                        : Mono.fromRunnable(() -> method.log().skipped(requests))),
+                ignored -> giveBack);
+    }
+
+    private static Flux<Object> lock(
+            LockedMethod method, MethodInvocation call, List<LockRequest> requests, Tick tick) {
+        return Flux.deferContextual(context -> {
             long startedAt = System.nanoTime();
             ReactiveScope scope = new ReactiveScope(method, context);
             Flux<Object> work = Flux.fromIterable(requests)
@@ -48,7 +86,8 @@ public final class ReactiveLocking {
                     .then(Mono.just(call))
                     .onErrorComplete(failure -> method.skipIfBusy() && failure instanceof LockTimeoutException)
                     .switchIfEmpty(Mono.fromRunnable(() -> method.log().skipped(requests)))
-                    .flatMapMany(granted -> scope.start() ? proceed(granted, granted.getArguments()) : Flux.never())
+                    .delayUntil(granted -> scope.start() ? Mono.fromRunnable(tick::begin) : Mono.never())
+                    .flatMapMany(granted -> proceed(granted, granted.getArguments()))
                     .takeUntilOther(scope.lost())
                     .concatWith(Mono.fromRunnable(scope::ensureHeldAfterWork))
                     // A subscriber's onErrorContinue would drop a failed acquisition, or a failed check before the
@@ -64,21 +103,19 @@ public final class ReactiveLocking {
                     .onErrorMap(LeaseLostException.class, scope::withOutcome)
                     .contextWrite(inner -> inner.put(ReactiveScope.class, scope));
             return method.returns(Flux.class) ? locked : applyOnCancel(method, scope, locked);
-        }));
+        });
     }
 
     /** Passes a cancellation on to the call, unless {@link DistributedLock#onCancel} lets its work finish. */
     private static Publisher<Object> applyOnCancel(LockedMethod method, ReactiveScope scope, Flux<Object> locked) {
-        if (!method.onCancel().equals("finish")) {
-            return locked.doOnCancel(() -> {
-                if (scope.cancel() && method.onCancel().isEmpty()) {
-                    method.log().warnOnce(CANCELLED);
-                }
-            });
+        if (method.onCancel().equals("cancel")) {
+            return locked.doOnCancel(scope::cancel);
         }
         return Mono.create(caller -> {
+            Disposable.Swap limit = Disposables.swap();
             Disposable call = locked.singleOrEmpty()
                     .singleOptional()
+                    .doFinally(signal -> limit.dispose())
                     .subscribe(
                             result -> result.ifPresentOrElse(caller::success, caller::success),
                             failure -> {
@@ -91,8 +128,15 @@ public final class ReactiveLocking {
                             null,
                             Context.of(caller.contextView()));
             caller.onCancel(() -> {
-                if (!scope.cancel()) {
+                boolean byDefault = method.onCancel().isEmpty();
+                // A caller that retries after a timeout expects a transaction to have rolled back.
+                if (!scope.cancel() || (byDefault && !scope.runsWithoutTransaction())) {
                     call.dispose();
+                } else if (byDefault) {
+                    limit.replace(Mono.delay(FINISH_LIMIT).subscribe(elapsed -> {
+                        method.log().didNotFinish(FINISH_LIMIT);
+                        call.dispose();
+                    }));
                 }
             });
         });

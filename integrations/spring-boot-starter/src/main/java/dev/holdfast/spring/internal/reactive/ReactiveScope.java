@@ -7,6 +7,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.spi.support.ThreadOwner;
 import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.cache.BackgroundWrites;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
 import java.util.Map;
@@ -63,6 +64,7 @@ final class ReactiveScope {
     private boolean started;
     private boolean cancelled;
     private boolean ended;
+    private boolean runsWithoutTransaction;
 
     ReactiveScope(LockedMethod method, ContextView context) {
         this.method = method;
@@ -117,7 +119,7 @@ final class ReactiveScope {
                 }
                 lease.onLost(loss -> leaseLost.tryEmitEmpty());
                 granted.success();
-                return unused;
+                return BackgroundWrites.after(unused);
             });
             granted.onCancel(() -> call.cancel(false));
             var ignored = call.whenComplete((result, failure) -> {
@@ -239,6 +241,11 @@ final class ReactiveScope {
         return started && !ended && !inTransaction && isHeld();
     }
 
+    /** Returns whether the method has begun, and no transaction of its own or of its caller can undo its work. */
+    synchronized boolean runsWithoutTransaction() {
+        return runsWithoutTransaction;
+    }
+
     synchronized boolean isCancelled() {
         return cancelled;
     }
@@ -256,6 +263,7 @@ final class ReactiveScope {
             return false;
         }
         committing = false;
+        runsWithoutTransaction = !(OptionalLibraries.TRANSACTIONS && ReactiveTransactions.isActive(context));
         ensureHeld();
         if (OptionalLibraries.R2DBC) {
             newLocks.stream()

@@ -1,0 +1,181 @@
+package dev.holdfast.spring.internal.advice;
+
+import dev.holdfast.spring.internal.method.LockAnnotations;
+import dev.holdfast.spring.internal.method.LockedMethod;
+import dev.holdfast.spring.internal.method.LockedMethods;
+import dev.holdfast.spring.internal.reactive.ReactiveLocking;
+import dev.holdfast.spring.internal.tick.Cron;
+import dev.holdfast.spring.internal.tick.CronJob;
+import dev.holdfast.spring.internal.tick.SchedulerCalls;
+import dev.holdfast.spring.internal.tick.Tick;
+import java.lang.reflect.Method;
+import java.time.Clock;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.ProxyMethodInvocation;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.config.EmbeddedValueResolver;
+import org.springframework.core.KotlinDetector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
+import org.springframework.scheduling.annotation.Schedules;
+import org.springframework.scheduling.support.CronExpression;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.StringUtils;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * Checks the locked {@code @Scheduled} methods, and gives each call of a cron job by the scheduler its {@link Tick}. That
+ * advice comes first, because the stack does not show the scheduler behind {@code @Async}.
+ */
+public final class ScheduledMethods implements BeanPostProcessor, SmartInitializingSingleton {
+    private final LockedMethods methods;
+    private final ConfigurableListableBeanFactory beans;
+
+    /** The jobs that wait for the scheduler's clock. To ask for the scheduler earlier could cause a circular reference. */
+    private final List<Supplier<CronJob>> early = new CopyOnWriteArrayList<>();
+
+    private volatile boolean started;
+
+    public ScheduledMethods(LockedMethods methods, ConfigurableListableBeanFactory beans) {
+        this.methods = methods;
+        this.beans = beans;
+    }
+
+    /** Runs after the post-processors that add advice, which are ordered, and before the one that schedules the bean. */
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
+        Advised proxy = LockInterceptor.proxyIn(bean);
+        if (bean instanceof AopInfrastructureBean
+                || (proxy == null && !methods.hasValidated(type))
+                || !isScheduling()) {
+            return bean;
+        }
+        for (Method method : LockAnnotations.methodsOf(type)) {
+            Set<Scheduled> schedules =
+                    AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class, Schedules.class);
+            if (schedules.isEmpty()) {
+                continue;
+            }
+            if (proxy == null) {
+                throw LockedMethods.refusal(
+                        method,
+                        "Spring would schedule the bean " + name + " without its proxy, and so without the lock. That"
+                                + " happens in a circular reference; inject the bean there with @Lazy");
+            }
+            prepare(methods.get(method, type), schedules, proxy, name);
+        }
+        return bean;
+    }
+
+    private boolean isScheduling() {
+        return beans.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, false, false).length > 0;
+    }
+
+    private void prepare(LockedMethod job, Set<Scheduled> schedules, Advised proxy, String bean) {
+        List<Scheduled> crons = schedules.stream()
+                .filter(each -> CronExpression.isValidExpression(resolve(each.cron())))
+                .toList();
+        if (!job.isExclusive() || (crons.isEmpty() && schedules.stream().noneMatch(this::hasInterval))) {
+            return;
+        }
+        if (!job.skipIfBusy() && !job.statesWait()) {
+            throw LockedMethods.refusal(
+                    job.method(),
+                    "every instance would run this @Scheduled job, one after another. State which you mean: skipIfBusy ="
+                            + " true with a cron schedule runs it once per tick, and waitUpTo = \"10s\" keeps a run on"
+                            + " each instance");
+        }
+        if (job.skipIfBusy() && !crons.isEmpty()) {
+            SchedulerCalls.requireRecognized(job);
+            Supplier<CronJob> ticks = SingletonSupplier.of(() -> start(job, crons, bean))::obtain;
+            proxy.addAdvisor(0, new TickAdvisor(job, () -> ticks.get().take()));
+            if (started) {
+                var unused = ticks.get();
+            } else {
+                early.add(ticks);
+            }
+        }
+    }
+
+    @Override
+    public void afterSingletonsInstantiated() {
+        started = true;
+        early.forEach(Supplier::get);
+        early.clear();
+    }
+
+    /** A schedule without a zone has that of the scheduler's clock, which a later change of the default does not affect. */
+    private CronJob start(LockedMethod job, List<Scheduled> schedules, String bean) {
+        Clock clock = Optional.ofNullable(
+                        beans.getBeanProvider(TaskScheduler.class).getIfUnique())
+                .map(TaskScheduler::getClock)
+                .orElseGet(Clock::systemDefaultZone);
+        List<Cron> crons = new ArrayList<>();
+        for (Scheduled schedule : schedules) {
+            String stated = resolve(schedule.zone());
+            ZoneId zone = stated.isBlank()
+                    ? clock.getZone()
+                    : StringUtils.parseTimeZoneString(stated).toZoneId();
+            crons.add(new Cron(bean, job.method().getName(), resolve(schedule.cron()), zone));
+        }
+        return new CronJob(crons, clock);
+    }
+
+    private boolean hasInterval(Scheduled schedule) {
+        return schedule.fixedRate() >= 0
+                || schedule.fixedDelay() >= 0
+                || !resolve(schedule.fixedRateString()).isBlank()
+                || !resolve(schedule.fixedDelayString()).isBlank();
+    }
+
+    private String resolve(String text) {
+        return Objects.requireNonNullElse(new EmbeddedValueResolver(beans).resolveStringValue(text), "");
+    }
+
+    @SuppressWarnings("serial")
+    private static final class TickAdvisor extends StaticMethodMatcherPointcutAdvisor {
+        private final Method job;
+
+        TickAdvisor(LockedMethod job, Supplier<Tick> ticks) {
+            super((MethodInterceptor) call -> proceed(job, ticks, (ProxyMethodInvocation) call));
+            this.job = job.method();
+        }
+
+        private static @Nullable Object proceed(LockedMethod job, Supplier<Tick> ticks, ProxyMethodInvocation call)
+                throws Throwable {
+            if (!SchedulerCalls.isCalledByScheduler(job.method().getName())) {
+                return call.proceed();
+            }
+            if (job.isReactive() && !KotlinDetector.isSuspendingFunction(job.method())) {
+                // Spring calls this method only once, and subscribes at each tick.
+                return ReactiveLocking.withTicks(job, Objects.requireNonNull(call.proceed()), ticks);
+            }
+            ticks.get().attachTo(call);
+            return call.proceed();
+        }
+
+        @Override
+        public boolean matches(Method method, Class<?> type) {
+            return AopUtils.getMostSpecificMethod(method, type).equals(job);
+        }
+    }
+}
