@@ -39,10 +39,8 @@ class JobsMain {
     private static final String EVERY_TICK = "*/3 * * * * *";
     private static final Clock CLOCK = Clock.offset(Clock.systemUTC(), Duration.ofSeconds(Long.getLong("ahead", 0)));
 
-    public static void main(String[] arguments) throws Exception {
-        LockClient client = SpringApplication.run(JobsMain.class, arguments).getBean(LockClient.class);
-        // A new Redlock node does not vote at once.
-        client.run(LockRequest.of("ready").waitUpTo(Duration.ofMinutes(1)), lease -> {});
+    public static void main(String[] arguments) {
+        SpringApplication.run(JobsMain.class, arguments);
         System.out.println("ready on Spring Boot " + SpringBootVersion.getVersion());
     }
 

@@ -29,7 +29,7 @@ class ScheduledJobsIT {
     @ValueSource(
             strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
     void eachTickRunsOnce(String backend) throws Exception {
-        try (Servers servers = Servers.start(backend);
+        try (Servers servers = startServers(backend);
                 Consumer.Run ahead = start("boot-3.2", servers, "-Dahead=10");
                 Consumer.Run onTime = start("boot-4", servers, "-Dlate=0");
                 Consumer.Run late = start("boot-3.2", servers, "-Dlate=1")) {
@@ -55,6 +55,15 @@ class ScheduledJobsIT {
             }
             assertRidesOutAStall(servers, List.of(onTime, late));
         }
+    }
+
+    /** A new Redlock node does not vote at once. */
+    private static Servers startServers(String backend) throws Exception {
+        Servers servers = Servers.start(backend);
+        try (LockClient client = LockProviders.open(servers.uri())) {
+            client.run(LockRequest.of("ready").waitUpTo(Duration.ofMinutes(1)), lease -> {});
+        }
+        return servers;
     }
 
     private static Consumer.Run start(String platform, Servers servers, String clock) throws Exception {
