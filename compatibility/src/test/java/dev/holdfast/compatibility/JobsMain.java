@@ -1,7 +1,5 @@
 package dev.holdfast.compatibility;
 
-import dev.holdfast.lock.LockClient;
-import dev.holdfast.lock.LockRequest;
 import dev.holdfast.spring.DistributedLock;
 import dev.holdfast.spring.HoldfastAutoConfiguration;
 import java.time.Clock;
