@@ -107,7 +107,7 @@ public @interface DistributedLock {
     /**
      * How long a call that does not wait {@linkplain dev.holdfast.lock.LockRequest#retryFor retries during an outage}. A
      * busy lock still ends the call at once. The method needs one name, and no wait or {@link #permits}. A cron job with
-     * {@link #skipIfBusy} retries for at least 10 s.
+     * {@link #skipIfBusy} outlasts a short outage without it.
      */
     String retryFor() default "";
 

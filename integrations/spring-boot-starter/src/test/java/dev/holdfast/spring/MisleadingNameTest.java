@@ -154,7 +154,7 @@ class MisleadingNameTest {
                 .map(match -> match.group(1))
                 .toList();
         assertLocks(
-                quoted.get(1),
+                quoted.get(1).replace("PREFIX", "order:"),
                 Stream.of(joined.split(",", -1)).map(id -> "order:" + id).toArray(String[]::new));
         assertLocks("'order:' + " + quoted.get(2), "order:" + joined);
     }
@@ -177,6 +177,7 @@ class MisleadingNameTest {
                 "'batch:' + T(org.springframework.util.StringUtils).collectionToCommaDelimitedString(#ids) | batch:1,2",
                 "'file:' + #digest | file:6,7",
                 "'{orders}:lock' | {orders}:lock",
+                "{orders}:import | {orders}:import",
                 "'{id}:' + #id | {id}:1",
                 "'{' + #id + '}:lock' | {1}:lock",
                 "com.shop.Job$Inner | com.shop.Job$Inner",

@@ -62,6 +62,11 @@ class RedisCacheIT {
             this.stored = stored;
         }
 
+        @DistributedLock(name = "other")
+        public CompletableFuture<Integer> withoutCache() {
+            return CompletableFuture.completedFuture(1);
+        }
+
         @Cacheable(cacheNames = "balances", key = "1")
         public int balance() {
             return stored.get();
@@ -121,6 +126,23 @@ class RedisCacheIT {
             Schedulers.parallel().schedule(() -> start.complete(true));
             return credit;
         });
+    }
+
+    @Test
+    @DisabledIf(value = "writesOnlyImmediately", disabledReason = "Spring Data Redis 3 has no background writes")
+    void aStalledWriteHoldsNoLockThatWasTakenLater() throws Exception {
+        Account account = first.getBean(Account.class);
+        Cache cache =
+                Objects.requireNonNull(first.getBean(RedisCacheManager.class).getCache("owners"));
+        operator.clientPause(60_000, ClientPauseMode.WRITE);
+        try {
+            Mono.fromRunnable(() -> cache.put(1, "shop"))
+                    .subscribeOn(Schedulers.parallel())
+                    .block();
+            assertThat(account.withoutCache()).isCompleted();
+        } finally {
+            operator.clientUnpause();
+        }
     }
 
     private void assertNoLostUpdate(Function<Account, Future<?>> startCredit) throws Exception {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockUnavailableException;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.util.ArrayList;
@@ -57,6 +58,16 @@ class RetriedJobTest {
     @Retried
     static class Composed extends Job {}
 
+    static class NeverSkipped {
+        @Retryable(includes = LockUnavailableException.class)
+        @DistributedLock(name = "outage", skipIfBusy = true, holdAtLeast = "20s")
+        public void afterAnOutage() {}
+
+        @Retryable(delay = 5000)
+        @DistributedLock(name = "late", skipIfBusy = true, holdAtLeast = "1s")
+        public void afterTheHold() {}
+    }
+
     static class Reports {
         @Retryable(delay = 1)
         public void send(Runnable work) {
@@ -95,7 +106,7 @@ class RetriedJobTest {
 
     @Test
     void acceptsRetriesThatRun() {
-        application.withBean(OtherAttributes.class).run(context -> {
+        application.withBean(OtherAttributes.class).withBean(NeverSkipped.class).run(context -> {
             OtherAttributes jobs = context.getBean(OtherAttributes.class);
             assertThatThrownBy(() -> jobs.withoutMinimumHold(this::fail)).isInstanceOf(ArithmeticException.class);
             assertThatThrownBy(() -> jobs.withoutSkipping(this::fail)).isInstanceOf(ArithmeticException.class);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import reactor.core.publisher.Mono;
 
-/** Tests the attribute {@code retryFor}. {@link ScheduledRecipeTest} covers a blocking job. */
+/** Tests the attribute {@code retryFor}. {@link TicksTest} covers a blocking job. */
 class RetryForTest {
     private final MemoryServer.Link link = MemoryServer.create().link();
     private final ApplicationContextRunner runner = new ApplicationContextRunner()

@@ -59,7 +59,7 @@ class ScheduledStartupTest {
         @Autowired
         Circular self;
 
-        @Scheduled(cron = "@yearly")
+        @Scheduled(cron = "${cron:@yearly}")
         @DistributedLock(name = "job", skipIfBusy = true)
         public void run() {}
     }
@@ -104,6 +104,10 @@ class ScheduledStartupTest {
         assertThat(Startups.refusal(
                         Startups.with(Scheduling.class, Circular.class).withAllowCircularReferences(true)))
                 .contains("without its proxy", "@Lazy");
+        Startups.with(Scheduling.class, Circular.class)
+                .withAllowCircularReferences(true)
+                .withPropertyValues("cron=-")
+                .run(disabled -> assertThat(disabled).hasNotFailed());
         Startups.with(Scheduling.class, LazilyCircular.class)
                 .run(context -> assertThat(context).hasNotFailed());
     }

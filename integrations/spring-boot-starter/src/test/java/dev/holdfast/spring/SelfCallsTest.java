@@ -22,9 +22,11 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.OverridingClassLoader;
 import org.springframework.core.env.StandardEnvironment;
+import org.springframework.scheduling.annotation.Scheduled;
 
 /** Tests the refusal of calls on {@code this}, and of time limits that end the lock before the work. */
 class SelfCallsTest {
@@ -184,10 +186,10 @@ class SelfCallsTest {
 
         @Override
         public void run() {
-            self().sell(1);
+            proxy().sell(1);
         }
 
-        private LookedUp self() {
+        private LookedUp proxy() {
             return context.getBean(LookedUp.class);
         }
     }
@@ -236,6 +238,34 @@ class SelfCallsTest {
                 lock.unlock();
             }
         }
+    }
+
+    static class Locks {
+        @DistributedLock(name = "#p0")
+        public void withLock(String name, Runnable work) {
+            work.run();
+        }
+    }
+
+    @Import(Locks.class)
+    static class WithHelper extends Stock {
+        @Autowired
+        Locks helper;
+
+        @Override
+        public void run() {
+            helper.withLock("sku:1", () -> sell(1));
+        }
+    }
+
+    static class Job {
+        @Scheduled(cron = "@daily")
+        public void run() {
+            report();
+        }
+
+        @DistributedLock(name = "report", skipIfBusy = true)
+        public void report() {}
     }
 
     static class Printed extends Stock {
@@ -305,6 +335,7 @@ class SelfCallsTest {
                 FinalCaller.class,
                 Overriding.class,
                 WithView.class,
+                WithHelper.class,
                 Printed.class,
                 TimedRead.class
             })
@@ -322,6 +353,11 @@ class SelfCallsTest {
             assertThat(context).hasNotFailed();
             context.getBean(Runnable.class).run();
         });
+    }
+
+    @Test
+    void aJobIsToldToLockItsScheduledMethod() {
+        assertThat(Startups.refusal(Startups.with(Job.class))).endsWith("Move @DistributedLock to run");
     }
 
     @Test

@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 
 /** Runs cron jobs in several applications. The lock server has virtual time, and each application its own wall clock. */
 class TicksTest {
@@ -230,6 +231,26 @@ class TicksTest {
             server.kill();
             time.schedule(server::start, time.nanoTime() + ofSeconds(5).toNanos());
             first.tick(Duration.ZERO);
+        });
+    }
+
+    @Test
+    void onlyTheFirstTickOfALongOutageOccupiesTheScheduler() throws Exception {
+        assertRuns(0, List.of(Hourly.class, Sibling.class), (first, second) -> {
+            server.kill();
+            first.setClock(Duration.ZERO);
+            long start = time.nanoTime();
+            first.tasks().forEach(task -> assertThatThrownBy(task::run).isInstanceOf(LockUnavailableException.class));
+            assertThat(Duration.ofNanos(time.nanoTime() - start)).isBetween(ofSeconds(10), ofSeconds(13));
+            server.start();
+        });
+    }
+
+    @Test
+    void theSchedulerWithTheDefaultNameGivesTheZone() throws Exception {
+        assertRuns(1, List.of(WithoutZone.class, SimpleAsyncTaskScheduler.class), (first, second) -> {
+            first.tick(Duration.ZERO);
+            second.tick(Duration.ZERO);
         });
     }
 

@@ -5,6 +5,6 @@ import org.springframework.stereotype.Component
 
 @Component
 open class CoroutineLocks {
-    @DistributedLock(name = ["#p0"])
+    @DistributedLock(name = ["#p0"], onCancel = "finish")
     open suspend fun <T> withLock(name: String, work: suspend (Lease) -> T): T = work(CurrentLock.lease())
 }

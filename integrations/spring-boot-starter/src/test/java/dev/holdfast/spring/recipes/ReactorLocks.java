@@ -9,7 +9,7 @@ import reactor.core.publisher.Mono;
 
 @Component
 public class ReactorLocks {
-    @DistributedLock(name = "#p0")
+    @DistributedLock(name = "#p0", onCancel = "finish")
     public <T> Mono<T> withLock(String name, Function<Lease, Mono<T>> work) {
         return work.apply(CurrentLock.lease());
     }

@@ -6,6 +6,7 @@ import dev.holdfast.spring.internal.method.LockedMethods;
 import dev.holdfast.spring.internal.reactive.ReactiveLocking;
 import dev.holdfast.spring.internal.tick.Cron;
 import dev.holdfast.spring.internal.tick.CronJob;
+import dev.holdfast.spring.internal.tick.DefaultRetry;
 import dev.holdfast.spring.internal.tick.SchedulerCalls;
 import dev.holdfast.spring.internal.tick.Tick;
 import java.lang.reflect.Method;
@@ -36,6 +37,7 @@ import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
 import org.springframework.scheduling.annotation.Schedules;
+import org.springframework.scheduling.config.TaskSchedulerRouter;
 import org.springframework.scheduling.support.CronExpression;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
@@ -48,9 +50,10 @@ import org.springframework.util.function.SingletonSupplier;
 public final class ScheduledMethods implements BeanPostProcessor, SmartInitializingSingleton {
     private final LockedMethods methods;
     private final ConfigurableListableBeanFactory beans;
+    private final DefaultRetry retry = new DefaultRetry();
 
     /** The jobs that wait for the scheduler's clock. To ask for the scheduler earlier could cause a circular reference. */
-    private final List<Supplier<CronJob>> early = new CopyOnWriteArrayList<>();
+    private final List<SingletonSupplier<CronJob>> early = new CopyOnWriteArrayList<>();
 
     private volatile boolean started;
 
@@ -72,7 +75,8 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
         for (Method method : LockAnnotations.methodsOf(type)) {
             Set<Scheduled> schedules =
                     AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class, Schedules.class);
-            if (schedules.isEmpty()) {
+            if (schedules.stream()
+                    .allMatch(each -> resolve(each.cron()).equals(Scheduled.CRON_DISABLED) && !hasInterval(each))) {
                 continue;
             }
             if (proxy == null) {
@@ -106,10 +110,10 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
         }
         if (job.skipIfBusy() && !crons.isEmpty()) {
             SchedulerCalls.requireRecognized(job);
-            Supplier<CronJob> ticks = SingletonSupplier.of(() -> start(job, crons, bean))::obtain;
-            proxy.addAdvisor(0, new TickAdvisor(job, () -> ticks.get().take()));
+            SingletonSupplier<CronJob> ticks = SingletonSupplier.of(() -> start(job, crons, bean));
+            proxy.addAdvisor(0, new TickAdvisor(job, () -> ticks.obtain().take()));
             if (started) {
-                var unused = ticks.get();
+                ticks.obtain();
             } else {
                 early.add(ticks);
             }
@@ -119,16 +123,13 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
     @Override
     public void afterSingletonsInstantiated() {
         started = true;
-        early.forEach(Supplier::get);
+        early.forEach(SingletonSupplier::obtain);
         early.clear();
     }
 
     /** A schedule without a zone has that of the scheduler's clock, which a later change of the default does not affect. */
     private CronJob start(LockedMethod job, List<Scheduled> schedules, String bean) {
-        Clock clock = Optional.ofNullable(
-                        beans.getBeanProvider(TaskScheduler.class).getIfUnique())
-                .map(TaskScheduler::getClock)
-                .orElseGet(Clock::systemDefaultZone);
+        Clock clock = scheduler(schedules.get(0)).map(TaskScheduler::getClock).orElseGet(Clock::systemDefaultZone);
         List<Cron> crons = new ArrayList<>();
         for (Scheduled schedule : schedules) {
             String stated = resolve(schedule.zone());
@@ -137,7 +138,20 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
                     : StringUtils.parseTimeZoneString(stated).toZoneId();
             crons.add(new Cron(bean, job.method().getName(), resolve(schedule.cron()), zone));
         }
-        return new CronJob(crons, clock);
+        return new CronJob(crons, clock, retry);
+    }
+
+    private Optional<TaskScheduler> scheduler(Scheduled schedule) {
+        return schedulerNamed(resolve(schedule.scheduler()))
+                .or(() -> Optional.ofNullable(
+                        beans.getBeanProvider(TaskScheduler.class).getIfUnique()))
+                .or(() -> schedulerNamed(TaskSchedulerRouter.DEFAULT_TASK_SCHEDULER_BEAN_NAME));
+    }
+
+    private Optional<TaskScheduler> schedulerNamed(String name) {
+        return beans.containsBean(name) && beans.getBean(name) instanceof TaskScheduler scheduler
+                ? Optional.of(scheduler)
+                : Optional.empty();
     }
 
     private boolean hasInterval(Scheduled schedule) {

@@ -4,34 +4,48 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.Nullable;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
 
 /**
- * The cache writes that event loops have sent without waiting. Asynchronous work keeps its locks until they have ended,
- * because a write does not show which call has made it.
+ * The cache writes that event loops have sent without waiting. A write does not show which call has made it, so
+ * asynchronous work keeps its locks until all writes since its start have ended.
  */
 public final class BackgroundWrites {
-    private static final Set<CompletableFuture<?>> PENDING = ConcurrentHashMap.newKeySet();
+    /** Limits how long a stalled cache delays locks that have nothing to do with it. */
+    private static final long LIMIT_SECONDS = 5;
+
+    private record Write(CompletableFuture<?> end, long sentAtNanos) {}
+
+    private static final Set<Write> PENDING = ConcurrentHashMap.newKeySet();
 
     private BackgroundWrites() {}
 
     static void add(CompletableFuture<?> write) {
-        PENDING.add(write);
-        var unused = write.whenComplete((result, failure) -> PENDING.remove(write));
+        Write pending = new Write(write.copy().orTimeout(LIMIT_SECONDS, TimeUnit.SECONDS), System.nanoTime());
+        PENDING.add(pending);
+        var unused = pending.end().whenComplete((result, failure) -> PENDING.remove(pending));
     }
 
-    /** Completes when the writes so far have ended, and not on their event loop, because a release can block. */
-    static CompletableFuture<?> ended() {
-        return PENDING.isEmpty()
-                ? CompletableFuture.completedFuture(true)
-                : CompletableFuture.allOf(PENDING.toArray(CompletableFuture<?>[]::new))
-                        .handleAsync((result, failure) -> true);
+    static void awaitAll() {
+        ended(sentAtNanos -> true).join();
     }
 
-    /** Returns a stage that ends like the work, but only after the writes that are pending at that time. */
-    public static <T extends @Nullable Object> CompletionStage<T> after(CompletionStage<T> work) {
-        return work.handle((result, failure) -> ended())
+    /** Returns a stage that ends like the work, but only after the writes that were sent while it ran. */
+    public static <T> CompletionStage<T> after(CompletionStage<T> work, long startedAtNanos) {
+        return work.handle((result, failure) -> ended(sentAtNanos -> sentAtNanos - startedAtNanos >= 0))
                 .thenCompose(writes -> writes)
                 .thenCompose(written -> work);
+    }
+
+    /** Does not complete on a write's event loop, because a release can block. */
+    private static CompletableFuture<Boolean> ended(LongPredicate bySendingTime) {
+        CompletableFuture<?>[] writes = PENDING.stream()
+                .filter(write -> bySendingTime.test(write.sentAtNanos()))
+                .map(Write::end)
+                .toArray(CompletableFuture<?>[]::new);
+        return writes.length == 0
+                ? CompletableFuture.completedFuture(true)
+                : CompletableFuture.allOf(writes).handleAsync((result, failure) -> true);
     }
 }

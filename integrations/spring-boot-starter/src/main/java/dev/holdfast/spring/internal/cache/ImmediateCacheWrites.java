@@ -60,7 +60,7 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
                     boolean mayBlock = !isOnEventLoop();
                     if (mayBlock && CHANGING.contains(method.getName())) {
                         // The two writers have separate connections, so an older value could overtake this eviction.
-                        BackgroundWrites.ended().join();
+                        BackgroundWrites.awaitAll();
                     }
                     return AopUtils.invokeJoinpointUsingReflection(
                             mayBlock ? immediate : background, method, arguments);

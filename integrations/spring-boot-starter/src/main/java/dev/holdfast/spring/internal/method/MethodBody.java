@@ -1,12 +1,11 @@
 package dev.holdfast.spring.internal.method;
 
-import dev.holdfast.lock.LockClient;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.locks.Lock;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -29,8 +28,9 @@ final class MethodBody extends MethodVisitor {
      */
     record Call(String owner, String signature, boolean direct) {}
 
-    private static final Set<String> LOCK_TYPES =
-            Set.of(Type.getInternalName(LockClient.class), Type.getInternalName(Lock.class));
+    /** Matches the class and method of a call that may take a lock, such as Lock.lock or a helper's withLock. */
+    private static final Pattern LOCKING = Pattern.compile("(?!CurrentLock\\.).*(Lock|\\.lock).*");
+
     private static final Set<String> TIME_LIMITS = Set.of("orTimeout", "completeOnTimeout");
 
     final String owner;
@@ -43,6 +43,7 @@ final class MethodBody extends MethodVisitor {
 
     boolean takesLock;
     boolean isAnnotated;
+    boolean isScheduled;
     boolean returnsTimeLimit;
 
     private final int access;
@@ -100,6 +101,7 @@ final class MethodBody extends MethodVisitor {
     @Override
     public @Nullable AnnotationVisitor visitAnnotation(String descriptor, boolean atRuntime) {
         isAnnotated |= atRuntime;
+        isScheduled |= descriptor.startsWith("Lorg/springframework/scheduling/annotation/Schedule");
         return null;
     }
 
@@ -128,7 +130,9 @@ final class MethodBody extends MethodVisitor {
     public void visitMethodInsn(int opcode, String type, String method, String descriptor, boolean onInterface) {
         obtains(Type.getReturnType(descriptor).getDescriptor());
         afterTimeLimit = type.equals("java/util/concurrent/CompletableFuture") && TIME_LIMITS.contains(method);
-        takesLock |= LOCK_TYPES.contains(type);
+        takesLock |= !hierarchy.contains(type)
+                && LOCKING.matcher(type.substring(type.lastIndexOf('/') + 1) + "." + method)
+                        .matches();
         boolean direct = opcode == Opcodes.INVOKESPECIAL;
         if (direct ? hierarchy.contains(type) && !method.equals("<init>") : type.equals(owner)) {
             calls.add(new Call(type, method + descriptor, direct));

@@ -76,11 +76,14 @@ final class SelfCalls {
         for (MethodBody body : reached) {
             LockedMethod needed = lockedMethod(body);
             if (needed != null && (holder == null || !holder.mayHoldLocksOf(needed))) {
+                // Only a lock on the scheduled method itself knows the tick.
+                String remedy =
+                        entry.isScheduled && holder == null && needed.method().getParameterCount() == 0
+                                ? "Move @DistributedLock to " + entry.name
+                                : "Move the annotated method to another bean, and call it there";
                 throw LockedMethods.refusal(
                         needed.method(),
-                        entry.name
-                                + " calls it on this, which bypasses Spring's proxy and takes no lock. Move the annotated"
-                                + " method to another bean, and call it there");
+                        entry.name + " calls it on this, which bypasses Spring's proxy and takes no lock. " + remedy);
             }
         }
     }

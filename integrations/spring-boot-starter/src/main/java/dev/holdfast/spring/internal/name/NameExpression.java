@@ -114,8 +114,8 @@ public final class NameExpression {
     /** Returns the problem of a name that turns this operand into text, and its remedy. */
     static String joins(String operand) {
         return "joins a collection or an array into one lock, so calls that share only some elements would run together."
-                + " Lock each element, as in \"" + operand
-                + ".!['order:' + #this]\", and stop the old instances before you"
+                + " Lock each element with the form \"" + operand
+                + ".!['PREFIX' + #this]\", and stop the old instances before you"
                 + " deploy those other locks. To keep today's lock, write the operand as"
                 + " \"T(org.springframework.core.convert.support.DefaultConversionService).sharedInstance.convert("
                 + operand
@@ -135,7 +135,7 @@ public final class NameExpression {
             public @Nullable Object convertValue(
                     @Nullable Object value, @Nullable TypeDescriptor from, TypeDescriptor to) {
                 if (to.getType() == String.class && value != null && hasElements(value.getClass())) {
-                    throw invalid(joins("#ids"));
+                    throw invalid(joins("COLLECTION"));
                 }
                 return super.convertValue(value, from, to);
             }

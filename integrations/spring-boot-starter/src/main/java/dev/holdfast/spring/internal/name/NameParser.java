@@ -29,6 +29,7 @@ import org.springframework.util.StringUtils;
 public final class NameParser {
     private static final Pattern IS_EXPRESSION = Pattern.compile("[#'(]");
     private static final Pattern STARTS_WITH_BEAN = Pattern.compile("@(\\w+)\\.");
+    private static final String KEEPING = "The spelling that keeps today's lock is \"";
     private static final String SAME_FOR_ALL = "has a template as plain text, which is the same for all arguments";
 
     private final String text;
@@ -102,9 +103,15 @@ public final class NameParser {
             throw misleading(
                     text, "is plain text, and does not read the bean", "(" + text + ")", Templates.keeping(text));
         }
-        if ((!parameters.isEmpty() && Templates.hasBraces(text))
-                || Templates.variables(text).anyMatch(parameters::containsKey)) {
+        if (Templates.variables(text).anyMatch(parameters::containsKey)) {
             throw misleading(text, SAME_FOR_ALL, Templates.inserting(text), Templates.keeping(text));
+        }
+        // Braces at the start are probably a hash tag for Redis.
+        if (!parameters.isEmpty() && Templates.hasBraces(text.substring(1))) {
+            throw new IllegalArgumentException("the name \"" + text + "\" " + SAME_FOR_ALL
+                    + ". To insert an argument, write an"
+                    + " expression with #p0, and stop the old instances before you deploy that other lock. " + KEEPING
+                    + Templates.keeping(text) + "\"");
         }
     }
 
@@ -144,8 +151,7 @@ public final class NameParser {
     private static IllegalArgumentException misleading(String name, String problem, String meant, String unchanged) {
         return new IllegalArgumentException(
                 "the name \"" + name + "\" " + problem + ". Write \"" + meant + "\", and stop the"
-                        + " old instances before you deploy that other lock. The spelling that keeps today's lock is \""
-                        + unchanged + "\"");
+                        + " old instances before you deploy that other lock. " + KEEPING + unchanged + "\"");
     }
 
     /** SpEL accepts order-#id, as the bean's property "order" minus the argument. */

@@ -106,6 +106,7 @@ final class ReactiveScope {
         Sinks.Empty<Void> callEnded = Sinks.empty();
         return Mono.create(granted -> {
             CompletableFuture<?> call = key.client().callAsync(refusingBlockingReentry(request, key), lease -> {
+                long grantedAtNanos = System.nanoTime();
                 awaitAtRelease(callEnded.asMono());
                 Sinks.Empty<Void> leaseLost = Sinks.empty();
                 Hold hold = new Hold(this, lease, method.permits(), leaseLost.asMono());
@@ -119,7 +120,7 @@ final class ReactiveScope {
                 }
                 lease.onLost(loss -> leaseLost.tryEmitEmpty());
                 granted.success();
-                return BackgroundWrites.after(unused);
+                return BackgroundWrites.after(unused, grantedAtNanos);
             });
             granted.onCancel(() -> call.cancel(false));
             var ignored = call.whenComplete((result, failure) -> {

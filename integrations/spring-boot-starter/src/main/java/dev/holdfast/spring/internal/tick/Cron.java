@@ -19,7 +19,7 @@ public final class Cron {
     private static final Duration SKEW = Duration.ofSeconds(30);
 
     /** A prime above twice the skew in seconds, which divides the period of no schedule. */
-    private static final int SLOTS = 127;
+    private static final long SLOTS = 127;
 
     /** Leaves room for the suffix within the longest lock name, whatever the characters. */
     private static final int MAX_PREFIX_CHARS = 300;

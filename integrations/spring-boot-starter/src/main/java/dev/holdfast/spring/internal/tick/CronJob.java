@@ -27,6 +27,7 @@ public final class CronJob {
     private record Due(Cron cron, Instant time) {}
 
     private final Clock clock;
+    private final DefaultRetry retry;
 
     /** The last tick that a call has taken from each schedule, or else the time of the start. */
     private final Map<Cron, Instant> taken = new LinkedHashMap<>();
@@ -34,8 +35,9 @@ public final class CronJob {
     private @Nullable Due repeated;
     private Instant repeatUntil = Instant.MIN;
 
-    public CronJob(List<Cron> schedules, Clock clock) {
+    public CronJob(List<Cron> schedules, Clock clock, DefaultRetry retry) {
         this.clock = clock;
+        this.retry = retry;
         schedules.forEach(cron -> taken.put(cron, clock.instant()));
     }
 
@@ -57,7 +59,7 @@ public final class CronJob {
                 repeatUntil = (due.time().isAfter(now) ? due.time() : now).plus(FOLLOWING);
             }
         }
-        return due == null ? Tick.NONE : new Tick(due.cron(), due.time(), clock);
+        return due == null ? Tick.NONE : new Tick(due.cron(), due.time(), clock, retry);
     }
 
     private static Optional<Due> due(Cron cron, Instant since, Instant now) {

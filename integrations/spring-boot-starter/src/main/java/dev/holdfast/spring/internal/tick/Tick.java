@@ -3,6 +3,7 @@ package dev.holdfast.spring.internal.tick;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.spi.support.Mark;
@@ -10,6 +11,7 @@ import dev.holdfast.spring.internal.method.LockedMethod;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -21,12 +23,9 @@ import org.springframework.aop.ProxyMethodInvocation;
 /** The tick of one call by the scheduler, which all attempts of a {@code @Retryable} share. Thread-safe. */
 public final class Tick {
     /** The tick of any other call, which claims no mark. */
-    public static final Tick NONE = new Tick(null, Instant.MIN, Clock.systemUTC());
+    public static final Tick NONE = new Tick(null, Instant.MIN, Clock.systemUTC(), new DefaultRetry());
 
     private static final String ATTRIBUTE = Tick.class.getName();
-
-    /** How long a tick retries in an outage, unless the method waits or retries for longer. */
-    private static final Duration RETRY = Duration.ofSeconds(10);
 
     /** A mark that needs a connection could exhaust the application's pool if it lasted until the next tick. */
     private static final Duration MARK_ON_CONNECTION = Duration.ofSeconds(15);
@@ -36,13 +35,15 @@ public final class Tick {
     private final @Nullable Cron cron;
     private final Instant time;
     private final Clock clock;
+    private final DefaultRetry defaultRetry;
     private final AtomicReference<@Nullable Claim> claim = new AtomicReference<>();
     private volatile boolean begun;
 
-    Tick(@Nullable Cron cron, Instant time, Clock clock) {
+    Tick(@Nullable Cron cron, Instant time, Clock clock, DefaultRetry defaultRetry) {
         this.cron = cron;
         this.time = time;
         this.clock = clock;
+        this.defaultRetry = defaultRetry;
     }
 
     public static Tick of(MethodInvocation call) {
@@ -71,11 +72,17 @@ public final class Tick {
             return Optional.of(requests);
         }
         long startedAtNanos = System.nanoTime();
-        Duration retry = method.retryTime().compareTo(RETRY) > 0 ? method.retryTime() : RETRY;
+        Duration retry = Collections.max(List.of(method.retryTime(), defaultRetry.at(clock.instant())));
         Mark mark = new Mark(requests.get(0).name());
         LockClient client = method.client();
-        Optional<Lease> lease =
-                client.tryAcquire(request(client, requests).owner(mark).retryFor(retry));
+        Optional<Lease> lease;
+        try {
+            lease = client.tryAcquire(request(client, requests).owner(mark).retryFor(retry));
+        } catch (LockException e) {
+            defaultRetry.failed(clock.instant());
+            throw e;
+        }
+        defaultRetry.responded();
         lease.ifPresent(granted -> claim.set(new Claim(mark, granted)));
         return lease.map(granted -> retrying(requests, retry.minusNanos(System.nanoTime() - startedAtNanos)));
     }
