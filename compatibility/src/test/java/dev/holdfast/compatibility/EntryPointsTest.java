@@ -125,8 +125,8 @@ class EntryPointsTest {
                         "@ caller's transaction", ROLLED_BACK, ROLLED_BACK, FINISHES, EntryPointsTest::inTransaction),
                 new EntryPoint("@ future", LOST, LOST, FINISHES, t -> await(t.bean.future(t::begin))),
                 new EntryPoint("@ completed future", LOST, LOST, FINISHES, EntryPointsTest::completedFuture),
-                new EntryPoint("@ Mono", LOST, LOST, STOPS, t -> await(t.bean.mono(t.mono))),
-                new EntryPoint("@ Mono, finish", LOST, LOST, FINISHES, t -> await(t.bean.finishing(t.mono))),
+                new EntryPoint("@ Mono", LOST, LOST, FINISHES, t -> await(t.bean.mono(t.mono))),
+                new EntryPoint("@ Mono, cancel", LOST, LOST, STOPS, t -> await(t.bean.cancelling(t.mono))),
                 new EntryPoint(
                         "@ Mono, transaction", ROLLED_BACK, ROLLED_BACK, STOPS, t -> await(t.bean.transaction(t.mono))),
                 new EntryPoint("@ Flux", LOST, LOST, STOPS, t -> await(t.bean.flux(t.mono))),
@@ -440,7 +440,7 @@ class EntryPointsTest {
         }
 
         @Transactional("reactive")
-        @DistributedLock(name = "${job}", lease = "${lease}", onCancel = "cancel")
+        @DistributedLock(name = "${job}", lease = "${lease}")
         public Mono<Boolean> transaction(Mono<Boolean> work) {
             return work;
         }
@@ -460,8 +460,8 @@ class EntryPointsTest {
             return work;
         }
 
-        @DistributedLock(name = "${job}", lease = "${lease}", onCancel = "finish")
-        public Mono<Boolean> finishing(Mono<Boolean> work) {
+        @DistributedLock(name = "${job}", lease = "${lease}", onCancel = "cancel")
+        public Mono<Boolean> cancelling(Mono<Boolean> work) {
             return work;
         }
 

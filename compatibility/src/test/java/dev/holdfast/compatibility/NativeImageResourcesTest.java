@@ -48,7 +48,7 @@ class NativeImageResourcesTest {
 
     /** These sources compare class names, and load no class by its name. */
     private static final Set<String> COMPARE_NAMES =
-            Set.of("BeanCallbacks", "JvmShutdown", "LockedMethod", "MethodSignature", "Offload", "VirtualThreads");
+            Set.of("AnnotationParser", "BeanCallbacks", "JvmShutdown", "MethodSignature", "Offload", "VirtualThreads");
 
     /** These sources reflect on the application's classes, whose hints come from Spring or from the application. */
     private static final Set<String> REFLECT_ON_THE_APPLICATION = Set.of("BeanCallbacks", "IdentityText", "NameParser");
@@ -67,7 +67,9 @@ class NativeImageResourcesTest {
                     "tls",
                     "user"),
             "DataSourceSettings",
-            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"));
+            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"),
+            "ImmediateCacheWrites",
+            List.of("clear", "evict", "evictIfPresent", "invalidate", "put", "retrieve"));
 
     /** These classes are not on the class path, so their getters are listed here. */
     private static final Map<String, List<String>> ABSENT_CLASSES = Map.of(
