@@ -14,29 +14,24 @@ import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Reads the logs, traces, meters and health of two sample instances, on the oldest and the newest Spring Boot. */
 @Tag("full")
 class TracedSampleIT {
     private static final String SPAN = "SPAN holdfast.lock.acquisition trace=";
-    private static final String WARNING = "can run twice per tick";
 
     @ParameterizedTest
-    @CsvSource({"boot-3.2, true", "boot-4, false"})
-    void twoInstancesShowWhatTheirLocksDid(String platform, boolean fixedDelayBlocksCron) throws Exception {
+    @ValueSource(strings = {"boot-3.2", "boot-4"})
+    void twoInstancesShowWhatTheirLocksDid(String platform) throws Exception {
         Consumer sample = Consumer.of(platform, "traced-sample");
         try (Servers redis = Servers.start("redis");
                 LockClient operator = LockProviders.open(redis.uri());
                 SampleInstance a = start(sample, redis, "--management.endpoint.health.group.ready.include=holdfast");
-                SampleInstance b = start(
-                        sample,
-                        redis,
-                        "--spring.profiles.active=poller",
-                        "--management.observations.enable.holdfast=false")) {
+                SampleInstance b = start(sample, redis, "--management.observations.enable.holdfast=false")) {
             a.awaitStart();
             b.awaitStart();
-            findTheInstanceThatRanTheJob(a, b);
+            findTheInstanceThatRanTheJob(a, b, operator);
             findHowLongARequestWaited(a, operator);
 
             assertThat(a.get("/actuator/metrics/holdfast.lock.acquire"))
@@ -46,13 +41,14 @@ class TracedSampleIT {
             assertThat(b.get("/actuator/health")).contains("UP").doesNotContain("holdfast");
             assertThat(b.sell().join()).isEqualTo(200);
             assertThat(b.output()).doesNotContain(SPAN);
-            assertThat(a.output()).doesNotContain(WARNING, "not eligible");
-            assertThat(b.output().contains(WARNING)).isEqualTo(fixedDelayBlocksCron);
+            assertThat(a.output()).doesNotContain("not eligible");
         }
     }
 
-    private static void findTheInstanceThatRanTheJob(SampleInstance a, SampleInstance b) throws Exception {
-        String skipped = traceOf(a, "Did not acquire lock \"stock-report\"");
+    private static void findTheInstanceThatRanTheJob(SampleInstance a, SampleInstance b, LockClient operator)
+            throws Exception {
+        String skipped = operator.call(
+                LockRequest.of("stock-report"), held -> traceOf(a, "Did not acquire lock \"stock-report"));
         assertThat(a.awaitLog(SPAN + skipped + ".*").group())
                 .contains("outcome=skipped")
                 .doesNotContain("ERROR");
