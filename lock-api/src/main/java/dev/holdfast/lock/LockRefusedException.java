@@ -3,12 +3,10 @@ package dev.holdfast.lock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Thrown when a server or the client refuses a request. Catch it wherever you catch {@link LockUnavailableException},
- * because a switchover can cause either.
+ * Thrown when a server or the client refuses a request for a reason that waiting does not fix: failed authentication, a
+ * missing permission, a key of the wrong type, lost data, or servers that no longer meet the client's requirements.
  *
- * <p>During a temporary state, such as a read-only server or a full memory, a call retries until its wait ends. A cause
- * that waiting does not fix ends the wait at once: failed authentication, a missing permission, a key of the wrong type,
- * lost data, or servers that no longer meet the client's requirements. The call leaves nothing held or queued; a grant
+ * <p>The call leaves nothing held or queued; a grant
  * that the client itself refused is released in the background.
  */
 public final class LockRefusedException extends LockException {

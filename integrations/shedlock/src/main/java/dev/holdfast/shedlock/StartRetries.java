@@ -7,7 +7,6 @@ import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.spi.BackendException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -89,17 +88,12 @@ final class StartRetries {
         while (true) {
             try {
                 return query.send();
-            } catch (LockException failure) {
-                if (remaining().isZero() || !isTransient(failure)) {
+            } catch (LockUnavailableException failure) {
+                if (remaining().isZero()) {
                     throw failure;
                 }
                 TimeUnit.NANOSECONDS.sleep(Math.min(PAUSE_NANOS, remaining().toNanos()));
             }
         }
-    }
-
-    private static boolean isTransient(LockException failure) {
-        return failure instanceof LockUnavailableException
-                || (failure.getCause() instanceof BackendException cause && cause.isTransient());
     }
 }

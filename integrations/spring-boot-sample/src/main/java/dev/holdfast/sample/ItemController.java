@@ -1,7 +1,6 @@
 package dev.holdfast.sample;
 
 import dev.holdfast.lock.LeaseLostException;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.LockUnavailableException;
 import org.springframework.http.HttpStatus;
@@ -31,7 +30,7 @@ class ItemController {
         return inventory.sell(id);
     }
 
-    @ExceptionHandler({LockTimeoutException.class, LockUnavailableException.class, LockRefusedException.class})
+    @ExceptionHandler({LockTimeoutException.class, LockUnavailableException.class})
     ResponseEntity<Void> notLocked() {
         return ResponseEntity.status(HttpStatus.SERVICE_UNAVAILABLE).build();
     }

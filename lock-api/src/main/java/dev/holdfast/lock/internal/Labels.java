@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
 
 /** Validates holder labels, and reads label and mode from owner IDs. Servers store the IDs, so their form is fixed. */
 public final class Labels {
-    /** What is left of an owner ID's 64 characters after the client's ID and the serial number. */
+    /** What is left of an owner ID's 64 characters after the random part and the serial number. */
     private static final int MAX_LENGTH = 30;
 
     private static final Pattern LABEL = Pattern.compile("[A-Za-z0-9_.-]{1," + MAX_LENGTH + "}");

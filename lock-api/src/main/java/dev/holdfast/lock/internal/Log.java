@@ -11,9 +11,6 @@ public final class Log {
     /** The logger for waits, grants, renewals and releases. */
     public static final System.Logger ACTIVITY = open("dev.holdfast.lock.activity");
 
-    /** The logger for mistakes in the options. The command-line tool prints its warnings. */
-    public static final System.Logger OPTIONS = open("dev.holdfast.lock.options");
-
     private Log() {}
 
     /** JDK 17 has no loggers if the locale cannot encode the working directory. Locks must work there too. */

@@ -20,7 +20,8 @@ public final class BackendException extends Exception {
     }
 
     private final Kind kind;
-    private final boolean transientRefusal;
+    private final boolean isTransient;
+    private final boolean isOutage;
     private final TreeMap<String, String> nodes = new TreeMap<>();
 
     /**
@@ -35,21 +36,35 @@ public final class BackendException extends Exception {
 
     /** Creates an exception with an error description for each node, keyed by node address. */
     public BackendException(Kind kind, String message, @Nullable Throwable cause, Map<String, String> nodes) {
-        this(kind, message, cause, nodes, false);
+        this(kind, message, cause, nodes, kind != Kind.REFUSED, kind != Kind.REFUSED);
     }
 
     /**
      * Returns a refusal caused by a server state that may end soon, such as read-only mode during a failover. The client
-     * retries within the caller's wait, and throws {@code LockRefusedException} if the state outlasts it.
+     * retries within the caller's wait, and throws {@code LockUnavailableException} if the state outlasts it.
      */
     public static BackendException transientRefusal(String message, @Nullable Throwable cause) {
-        return new BackendException(Kind.REFUSED, message, cause, Map.of(), true);
+        return new BackendException(Kind.REFUSED, message, cause, Map.of(), true, true);
+    }
+
+    /**
+     * Returns the refusal of a login whose credentials may be replaced soon. The client retries within the caller's wait,
+     * and throws {@code LockRefusedException} if the server still rejects the login then.
+     */
+    public static BackendException outdatedLogin(String message, @Nullable Throwable cause) {
+        return new BackendException(Kind.REFUSED, message, cause, Map.of(), true, false);
     }
 
     private BackendException(
-            Kind kind, String message, @Nullable Throwable cause, Map<String, String> nodes, boolean transientRefusal) {
+            Kind kind,
+            String message,
+            @Nullable Throwable cause,
+            Map<String, String> nodes,
+            boolean isTransient,
+            boolean isOutage) {
         super(message, cause);
-        this.transientRefusal = transientRefusal;
+        this.isTransient = isTransient;
+        this.isOutage = isOutage;
         this.kind = Objects.requireNonNull(kind, "kind");
         this.nodes.putAll(nodes);
     }
@@ -59,9 +74,14 @@ public final class BackendException extends Exception {
         return kind;
     }
 
-    /** Returns whether a retry may succeed: true for every kind but REFUSED, and for a {@link #transientRefusal}. */
+    /** Returns whether a retry may succeed: true for an {@linkplain #isOutage outage} and an {@link #outdatedLogin}. */
     public boolean isTransient() {
-        return kind != Kind.REFUSED || transientRefusal;
+        return isTransient;
+    }
+
+    /** Returns whether the failure ends by itself: true for every kind but REFUSED, and for a {@link #transientRefusal}. */
+    public boolean isOutage() {
+        return isOutage;
     }
 
     /** Returns the error of each node by address, or an empty map if there are no per-node details. */

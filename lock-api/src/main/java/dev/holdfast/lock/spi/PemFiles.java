@@ -121,8 +121,10 @@ final class PemFiles {
     private static Certificate[] certificates(Pem pem) throws IOException {
         // The factory misses a header behind a byte-order mark, which each part of a concatenated file can have.
         String unmarked = pem.content().replace(BYTE_ORDER_MARK + "-----BEGIN", "-----BEGIN");
+        // The factory also skips an indented certificate without an error.
+        String unindented = unmarked.replaceAll("(?m)^(?:" + BYTE_ORDER_MARK + ")?[ \\t]++(?=-----BEGIN)", "");
         // The file may contain the key too, which the factory would reject.
-        String content = KEY_BLOCKS.matcher(unmarked).replaceAll("");
+        String content = KEY_BLOCKS.matcher(unindented).replaceAll("");
         try {
             Certificate[] all = CertificateFactory.getInstance("X.509")
                     .generateCertificates(new ByteArrayInputStream(content.getBytes(StandardCharsets.ISO_8859_1)))

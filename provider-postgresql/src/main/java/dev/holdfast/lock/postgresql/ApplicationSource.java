@@ -2,6 +2,7 @@ package dev.holdfast.lock.postgresql;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.PooledConnections;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -100,11 +101,13 @@ final class ApplicationSource implements ConnectionSource {
     public void giveBack(Connection connection, boolean broken) {
         try {
             if (broken) {
+                PooledConnections.markBroken(connection);
                 ConnectionSource.abort(connection);
             }
             // On a broken connection this call fails, which makes a pool evict the connection.
             connection.setAutoCommit(!manualCommit.remove(connection));
         } catch (SQLException e) {
+            PooledConnections.markBroken(connection);
             ConnectionSource.abort(connection);
         } finally {
             ConnectionSource.closeQuietly(connection);

@@ -112,7 +112,9 @@ final class PostgresErrors {
         String state = state(failure);
         String message = prefix(server) + describe(failure);
         if (state.equals(TEMPORARY)) {
-            return BackendException.transientRefusal(message, failure);
+            return failure.getCause() instanceof SQLException cause && isRejectedLogin(cause)
+                    ? BackendException.outdatedLogin(message, failure)
+                    : BackendException.transientRefusal(message, failure);
         }
         if (!sent && (isTlsFailure(failure) || state.equals("08004"))) {
             return refused(message + "; check the password, the TLS options and the server's certificate", failure);

@@ -32,7 +32,6 @@ public final class CredentialsRefresher implements CredentialsCache, Supplier<Cr
     private final Mutex lock = new Mutex();
 
     private volatile @Nullable Credentials value;
-    private volatile @Nullable Credentials lastRejected;
     private volatile TimeSource.@Nullable Timer timer;
     private volatile boolean closed;
 
@@ -139,7 +138,6 @@ public final class CredentialsRefresher implements CredentialsCache, Supplier<Cr
                 return true;
             }
             rejected = true;
-            lastRejected = used;
             confirmed = !Deadlines.hasPassed(time, confirmedUntil);
         } finally {
             lock.unlock();
@@ -148,10 +146,10 @@ public final class CredentialsRefresher implements CredentialsCache, Supplier<Cr
         return !confirmed;
     }
 
-    /** Returns whether a server has rejected the current password, and that password has outer white space. */
-    public boolean wasRejectedWithWhiteSpace() {
-        Credentials login = lastRejected;
-        return login != null && login.equals(value) && login.password().matches("(?sU)\\s.*|.*\\s");
+    /** Returns the latest password, or an empty string before the first read. */
+    public String latestPassword() {
+        Credentials login = value;
+        return login == null ? "" : login.password();
     }
 
     private void scheduleTick() {

@@ -3,10 +3,8 @@ package dev.holdfast.lock.internal.engine;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Require;
-import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.OptionFiles;
 import dev.holdfast.lock.internal.config.CredentialsRefresher;
-import dev.holdfast.lock.internal.config.Requirements;
 import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.request.Shortfall;
@@ -21,11 +19,9 @@ import java.util.stream.Collectors;
 /**
  * Opens a provider's backend and checks its guarantees.
  *
- * @param requires all requirements, from code and from the options
- * @param advisory the requirements from the environment, which only cause a warning unless they are also required
+ * @param requires all requirements, from code, the options and the environment
  */
-record BackendOpener(
-        LockProvider provider, EngineConfig config, List<Require> requires, List<Require> advisory, OptionFiles files) {
+record BackendOpener(LockProvider provider, EngineConfig config, List<Require> requires, OptionFiles files) {
     /** Opens the backend. A failure leaves nothing open. */
     OpenBackend open(BiFunction<LockBackend, Observed, OpenBackend> wiring) throws BackendException {
         LockOptions options = optionsWithAllRequirements();
@@ -37,7 +33,6 @@ record BackendOpener(
             config.options().reader(provider.options()).finish();
             Observed observed = backend.observed();
             requireMet(observed);
-            warnIfAdvisoryUnmet(observed);
             OpenBackend opened = wiring.apply(backend, observed);
             files.forget();
             return opened;
@@ -76,18 +71,5 @@ record BackendOpener(
         }
         String all = requires.stream().map(Require::toString).collect(Collectors.joining(","));
         return options.toBuilder().removeOption(name).option(name, all).build();
-    }
-
-    private void warnIfAdvisoryUnmet(Observed observed) {
-        List<String> unmet =
-                new Requirements(advisory, provider.scheme(), config.declared()).explainShortfall(observed);
-        if (!unmet.isEmpty()) {
-            Log.LOGGER.log(
-                    System.Logger.Level.WARNING,
-                    config.options() + " does not meet holdfast.require or HOLDFAST_REQUIRE: "
-                            + String.join("; ", unmet)
-                            + ". LockClient.open does not enforce them; to do so, call"
-                            + " LockProviders.open(provider, options)");
-        }
     }
 }

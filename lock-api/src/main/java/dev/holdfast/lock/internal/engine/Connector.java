@@ -134,13 +134,13 @@ final class Connector {
         if (failure instanceof BackendException backend && EngineErrors.isRetryable(backend)) {
             return backend;
         }
-        throw EngineErrors.translateLazyOpen("Cannot open " + config.options(), failure, config.credentials());
+        throw EngineErrors.translateLazyOpen("Cannot open " + config.options(), failure, config.password());
     }
 
     private LockException notConnected(@Nullable BackendException failure) {
         String operation = "Cannot open " + config.options();
         return failure != null
-                ? EngineErrors.translate(operation, failure, config.credentials())
+                ? EngineErrors.translate(operation, failure, config.password())
                 : new LockUnavailableException(operation + ": no response within the wait limit", null, Map.of());
     }
 

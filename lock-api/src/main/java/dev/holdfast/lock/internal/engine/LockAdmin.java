@@ -102,7 +102,7 @@ public final class LockAdmin {
         try {
             return request.send(config.operationDeadline());
         } catch (BackendException e) {
-            throw EngineErrors.translate(failedOperation, e, config.credentials());
+            throw EngineErrors.translate(failedOperation, e, config.password());
         } catch (RuntimeException | LinkageError e) {
             EngineErrors.throwIfVersionConflict(failedOperation, e);
             throw e;

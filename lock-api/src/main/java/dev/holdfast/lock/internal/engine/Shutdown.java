@@ -29,7 +29,7 @@ import java.util.function.Predicate;
 
 /**
  * Closes an engine within the close timeout (rule C2): ends waits, waits for running work, tells the remaining
- * holders, frees their locks, completes futures, flushes listeners and disconnects.
+ * holders, frees their locks, waits out the minimum hold times that need the client, completes futures, flushes listeners and disconnects.
  */
 final class Shutdown {
     /** The time for telling holders and freeing locks after bodies have used up the close timeout. */
@@ -119,6 +119,8 @@ final class Shutdown {
                         deadline, Deadlines.earlier(time.nanoTime() + releaseTime(), timeoutAt + maxExtension));
             }
             endAndFree(lock -> true);
+            awaitWhile(() -> releaser.keepsMinimumHold(timeoutAt - GRACE), timeoutAt - GRACE);
+            free(releaser.endDeferrals());
             if (await(turnsEnded, deadline)) {
                 await(cleanup.finish(), deadline);
             }
@@ -203,8 +205,7 @@ final class Shutdown {
     private void endAndFree(Predicate<HeldLock> selected) {
         List<HeldLock> locks = endHolds(selected);
         tellHolders(locks);
-        locks.addAll(releaser.endDeferrals());
-        free(locks);
+        free(releaser.dueAtClose(locks));
     }
 
     /** Ends the selected holds, with one warning. Returns the locks, those of running bodies first. */
@@ -219,7 +220,7 @@ final class Shutdown {
         ended.forEach(lock -> lock.events().lost(CLIENT_CLOSED));
         String running = ended.isEmpty()
                 ? ""
-                : ". Code under " + BulkRelease.describe(ended) + " is still running and no longer protected;"
+                : ". Code under " + BulkRelease.describe(ended) + " may still be running, and is no longer protected;"
                         + " stop it earlier or raise close-timeout";
         others.forEach(lock -> ActivityLog.releasing(lock, time));
         ended.addAll(others);

@@ -34,8 +34,8 @@ public interface CredentialsCache {
      * Reports that a server rejected a login, which starts a refresh.
      *
      * @param used the result of {@link #current()} that was rejected
-     * @return true if newer credentials exist or may arrive, so that the backend must throw a {@linkplain
-     *     BackendException#transientRefusal transient refusal}; false if the rejection is final
+     * @return true if newer credentials exist or may arrive, so that the backend must throw {@link
+     *     BackendException#outdatedLogin}; false if the rejection is final
      */
     default boolean mayBeOutdated(Credentials used) {
         return false;

@@ -497,7 +497,7 @@ public final class AcquireOperation extends Repairable implements Operation {
                         ? "The request for lock " + Names.quoted(attempt.name()) + " was refused"
                         : cannotAcquire(),
                 failure,
-                context.config().credentials());
+                context.config().password());
     }
 
     private String cannotAcquire() {

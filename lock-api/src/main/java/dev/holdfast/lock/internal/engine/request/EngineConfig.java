@@ -29,4 +29,14 @@ public record EngineConfig(
     public long operationDeadline() {
         return time.nanoTime() + operationTimeout;
     }
+
+    /** Returns the password of new connections, or an empty string. */
+    public String password() {
+        return password(options, credentials);
+    }
+
+    /** Like {@link #password()}, for a client that could not be opened. */
+    public static String password(LockOptions options, @Nullable CredentialsRefresher credentials) {
+        return credentials == null ? options.password().orElse("") : credentials.latestPassword();
+    }
 }

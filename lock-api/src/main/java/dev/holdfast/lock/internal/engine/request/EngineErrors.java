@@ -8,7 +8,6 @@ import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Log;
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.internal.config.CredentialsRefresher;
 import dev.holdfast.lock.spi.BackendException;
 import java.time.Duration;
 import java.util.List;
@@ -21,25 +20,42 @@ public final class EngineErrors {
 
     private EngineErrors() {}
 
-    /** Translates a backend failure into the public exception for its kind. */
-    public static LockException translate(
-            String operation, BackendException cause, @Nullable CredentialsRefresher credentials) {
+    /**
+     * Translates a backend failure into the public exception for its kind.
+     *
+     * @param password the client's current password, which the message never shows
+     */
+    public static LockException translate(String operation, BackendException cause, String password) {
         throwIfVersionConflict(operation, cause);
         String message = operation + ": " + cause.getMessage();
-        if (credentials != null && credentials.wasRejectedWithWhiteSpace()) {
-            message += ". The rejected password begins or ends with white space; remove it unless it is intended";
+        if (cause.isOutage()) {
+            return new LockUnavailableException(message, cause, cause.nodes());
         }
-        return cause.kind() == BackendException.Kind.REFUSED
-                ? new LockRefusedException(message, cause)
-                : new LockUnavailableException(message, cause, cause.nodes());
+        boolean concernsLogin = String.valueOf(cause.getMessage()).matches("(?is).*(password|authentication failed).*");
+        return new LockRefusedException(concernsLogin ? message + likelyMistakeIn(password) : message, cause);
+    }
+
+    /** Returns a sentence that names a usual mistake in a rejected password, or an empty string. */
+    private static String likelyMistakeIn(String password) {
+        if (password.matches("(?sU)\\s.*|.*\\s")) {
+            return ". The password begins or ends with white space; remove it unless it is intended";
+        }
+        if (password.matches("(?s).*[\\r\\n].*")) {
+            return ". The password has a second line; remove it unless it is intended";
+        }
+        if (password.matches("([\"']).*\\1")) {
+            return ". The password is enclosed in quotes; remove them unless they are intended";
+        }
+        return password.matches(".*[?;][A-Za-z-]+=.*")
+                ? ". The password seems to contain a further option; write & before that option"
+                : "";
     }
 
     /** Returns the exception for a failed {@code open}, or throws the failure itself if it is an Error. */
-    public static RuntimeException translateOpen(
-            String operation, Throwable failure, @Nullable CredentialsRefresher credentials) {
+    public static RuntimeException translateOpen(String operation, Throwable failure, String password) {
         throwIfVersionConflict(operation, failure);
         if (failure instanceof BackendException backend) {
-            return translate(operation, backend, credentials);
+            return translate(operation, backend, password);
         }
         if (failure instanceof Shortfall && failure.getCause() instanceof LockException explanation) {
             return explanation;
@@ -61,11 +77,10 @@ public final class EngineErrors {
     }
 
     /** Like {@link #translateOpen}, but unmet requirements are a refusal, as they are for any other acquire. */
-    public static RuntimeException translateLazyOpen(
-            String operation, Throwable failure, @Nullable CredentialsRefresher credentials) {
+    public static RuntimeException translateLazyOpen(String operation, Throwable failure, String password) {
         return failure instanceof Shortfall
                 ? new LockRefusedException(String.valueOf(failure.getMessage()), failure.getCause())
-                : translateOpen(operation, failure, credentials);
+                : translateOpen(operation, failure, password);
     }
 
     public static boolean isRetryable(BackendException failure) {

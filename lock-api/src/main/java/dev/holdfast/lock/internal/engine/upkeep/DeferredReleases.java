@@ -41,6 +41,7 @@ final class DeferredReleases {
     private final EngineConfig config;
     private final TimeSource time;
     private final LockBackend backend;
+    private final HoldModel holdModel;
     private final boolean keptByServer;
     private final boolean shortensLeases;
     private final Consumer<HeldLock> free;
@@ -48,6 +49,9 @@ final class DeferredReleases {
     private final BoundedExecutor executor;
     /** The thread that removes a lock from this set becomes responsible for it. */
     private final Set<HeldLock> deferred = ConcurrentHashMap.newKeySet();
+
+    /** The deferred locks that a closing client waits for, including those whose step is running. */
+    private final Set<HeldLock> keptByClient = ConcurrentHashMap.newKeySet();
 
     private final AtomicBoolean warnedAtClose = new AtomicBoolean();
     private volatile boolean closed;
@@ -62,6 +66,7 @@ final class DeferredReleases {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
+        this.holdModel = holdModel;
         this.keptByServer = holdModel == HoldModel.LEASE;
         this.shortensLeases = keptByServer && backend.shortensLeases();
         this.loop = loop;
@@ -101,6 +106,9 @@ final class DeferredReleases {
             return false;
         }
         lock.markDeferred();
+        if (needsOpenClient(lock)) {
+            keptByClient.add(lock);
+        }
         deferred.add(lock);
         if (closed) {
             // close() may have missed the lock.
@@ -114,10 +122,25 @@ final class DeferredReleases {
             }
         } catch (Throwable e) {
             if (deferred.remove(lock)) {
+                keptByClient.remove(lock);
                 throw e;
             }
         }
         return true;
+    }
+
+    /** Returns whether the lock's minimum hold time would end with the client. A mark never delays closing. */
+    boolean needsOpenClient(HeldLock lock) {
+        return !keptByServer && lock.attempt().caller().request().mark() == null;
+    }
+
+    /**
+     * Returns whether a client that must close by the deadline should still wait. A connection takes its locks with it,
+     * so every moment counts. A session can be left to expire, which needs no wait.
+     */
+    boolean delaysClosing(long deadline) {
+        return keptByClient.stream()
+                .anyMatch(lock -> holdModel == HoldModel.CONNECTION || lock.minimumHoldUntil() - deadline < 0);
     }
 
     /** Returns whether the lease alone keeps this lock for its running body or its minimum hold time. */
@@ -184,7 +207,7 @@ final class DeferredReleases {
                         + " left of the minimum hold time (holdAtLeast) of lock "
                         + lock + ", but " + reason + ". "
                         + (keptByServer ? "The lock stays taken until its lease expires" : sessionOutcome)
-                        + ". The same applies to other such locks; keep the client open for that time to avoid this");
+                        + ". The same applies to other such locks; raise close-timeout to that time");
     }
 
     private void scheduleStep(HeldLock lock) {
@@ -198,6 +221,7 @@ final class DeferredReleases {
             executor.execute(() -> step(lock));
         } catch (Throwable e) {
             if (deferred.remove(lock)) {
+                keptByClient.remove(lock);
                 loop.repair(lock);
             }
         }
@@ -212,8 +236,10 @@ final class DeferredReleases {
             boolean lost = !tryShorten(lock) && needsConfirmation(lock) && isLost(lock);
             if (lost || !defer(lock, false)) {
                 free.accept(lock);
+                keptByClient.remove(lock);
             }
         } catch (Throwable e) {
+            keptByClient.remove(lock);
             loop.repair(lock);
         }
     }
@@ -276,6 +302,11 @@ final class DeferredReleases {
                     e);
             return false;
         }
+    }
+
+    /** Stops deferring if the server keeps the locks by itself, and then returns the locks that were deferred. */
+    List<HeldLock> closeIfKeptByServer() {
+        return keptByServer ? close() : List.of();
     }
 
     /** Stops deferring, and returns the locks that were deferred. */
