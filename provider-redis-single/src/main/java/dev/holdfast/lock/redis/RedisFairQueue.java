@@ -57,8 +57,7 @@ final class RedisFairQueue {
     /** Like {@link #acquire}, but releases a hold in the same script. */
     AcquireResult releaseAndAcquire(RedisHold from, AcquireAttempt next, long deadline)
             throws BackendException, InterruptedException {
-        return acquirer.result(
-                next, from.store().failoverCheck().end(from, () -> send(next, from.ownerId(), deadline)));
+        return acquirer.result(next, from.store().lossCheck().end(from, () -> send(next, from.ownerId(), deadline)));
     }
 
     private Reply send(AcquireAttempt attempt, String releasedOwner, long deadline)

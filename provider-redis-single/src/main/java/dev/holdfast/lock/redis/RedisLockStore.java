@@ -28,7 +28,7 @@ final class RedisLockStore {
 
     private final RedisConnector connector;
     private final ScriptRunner replicated;
-    private final RedisFailoverCheck failoverCheck;
+    private final RedisLossCheck lossCheck;
     private final RedisKeys keys;
     private final RedisLayout layout;
 
@@ -39,7 +39,7 @@ final class RedisLockStore {
         this.keys = keys;
         layout = keys.layout();
         RedisRecentReleases released = new RedisRecentReleases(connector, settings, this::releaseCall, time);
-        failoverCheck = new RedisFailoverCheck(connector, settings, released, time);
+        lossCheck = new RedisLossCheck(connector, settings, released, time);
     }
 
     /**
@@ -61,19 +61,19 @@ final class RedisLockStore {
         return replicated;
     }
 
-    RedisFailoverCheck failoverCheck() {
-        return failoverCheck;
+    RedisLossCheck lossCheck() {
+        return lossCheck;
     }
 
     /** Releases a lock that this client was granted. */
     ReleaseOutcome release(RedisHold hold, long deadline) throws BackendException, InterruptedException {
         return releaseOutcome(
-                failoverCheck.end(hold, () -> layout.release.run(connector, releaseCall(hold.owner()), deadline)));
+                lossCheck.end(hold, () -> layout.release.run(connector, releaseCall(hold.owner()), deadline)));
     }
 
     /** Releases the lock if this owner holds it. */
     ReleaseOutcome release(Owner owner, long deadline) throws BackendException, InterruptedException {
-        failoverCheck.forget(owner.id());
+        lossCheck.forget(owner.id());
         return releaseOutcome(layout.release.run(connector, releaseCall(owner), deadline));
     }
 
@@ -125,7 +125,7 @@ final class RedisLockStore {
     private HoldState holdState(RedisHold hold, Reply reply) throws BackendException {
         HoldState state = RedisReplies.holdState(reply);
         if (state instanceof HoldState.Lost) {
-            failoverCheck.forget(hold.ownerId());
+            lossCheck.forget(hold.ownerId());
         }
         return state;
     }

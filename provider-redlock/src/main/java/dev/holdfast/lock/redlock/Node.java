@@ -37,6 +37,7 @@ final class Node implements PipelinedConnection.Listener {
     private final Admission admission;
     private final PipelinedConnection connection;
     private final RestartGuard guard;
+    private final EvictionGuard evictions;
     private final PendingReleases releases;
     private volatile long probedAt;
 
@@ -50,6 +51,7 @@ final class Node implements PipelinedConnection.Listener {
                 settings.openTimeout(), settings.operationTimeout(), settings.responseTimeout());
         connection = new PipelinedConnection("holdfast-redlock-" + source.server(), source, time, timeouts, this);
         guard = new RestartGuard(source.server(), Duration.ofNanos(settings.maxLease()), time);
+        evictions = new EvictionGuard(source.server(), settings, time);
         releases = new PendingReleases(index, connection, time);
     }
 
@@ -105,14 +107,22 @@ final class Node implements PipelinedConnection.Listener {
     private List<String> probed(NodeInfo info) {
         probedAt = time.nanoTime();
         guard.probed(info);
+        evictions.probed(info);
         return admission.admit(index, info);
     }
 
-    /** Requests this node's vote. A node that the restart guard excludes is reported as a failure. */
+    /** Requests this node's vote. A node that a guard excludes is reported as a failure. */
     PipelinedRequest requestVote(
             RedisScript script, QuorumAttempt attempt, byte[][] arguments, ResponseHandler callback) {
         PipelinedRequest request = PipelinedRequest.script(
-                script, () -> QuorumAttempt.withMinUptime(arguments, guard.minUptimeSeconds()), (response, failure) -> {
+                script,
+                () -> QuorumAttempt.withGuards(arguments, guard.minUptimeSeconds(), evictions.expectedCount()),
+                (response, failure) -> {
+                    if (response instanceof byte[]) {
+                        probe();
+                        callback.completed(null, evictions.notVoting());
+                        return;
+                    }
                     if (response instanceof Long code && code < 0) {
                         callback.completed(null, guard.notVoting(code));
                         return;

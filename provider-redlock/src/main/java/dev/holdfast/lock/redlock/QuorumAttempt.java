@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class QuorumAttempt {
     private static final int MIN_UPTIME_INDEX = 7;
+    private static final int EVICTIONS_INDEX = 11;
 
     private final RedisNames names;
     private final String name;
@@ -89,7 +90,7 @@ final class QuorumAttempt {
         return request != null && request.isOutcomeUnknown();
     }
 
-    /** Returns the arguments for a node that needs no uptime check. */
+    /** Returns the arguments for a node that needs no guard. */
     byte[][] acquireArguments(Duration duration) {
         QueueEntry entry = queueEntry;
         return new byte[][] {
@@ -103,17 +104,19 @@ final class QuorumAttempt {
             bytes(0),
             bytes(entry.clientId()),
             bytes(entry.ticket()),
-            bytes(entry.reservationMillis())
+            bytes(entry.reservationMillis()),
+            bytes("")
         };
     }
 
-    /** Returns the acquire arguments with an uptime check. The original is shared by all nodes and stays unchanged. */
-    static byte[][] withMinUptime(byte[][] acquireArguments, long seconds) {
-        if (seconds == 0) {
+    /** Returns the acquire arguments with a node's guards. The original is shared by all nodes and stays unchanged. */
+    static byte[][] withGuards(byte[][] acquireArguments, long seconds, String evictions) {
+        if (seconds == 0 && evictions.isEmpty()) {
             return acquireArguments;
         }
         byte[][] copy = acquireArguments.clone();
         copy[MIN_UPTIME_INDEX] = bytes(seconds);
+        copy[EVICTIONS_INDEX] = bytes(evictions);
         return copy;
     }
 

@@ -18,18 +18,20 @@ final class RedlockErrors {
     private RedlockErrors() {}
 
     /**
-     * Returns REFUSED if the refusals alone prevent a quorum, else UNCLEAR if any request may have run unseen. The refusal
-     * is transient unless the permanent ones alone prevent a quorum.
+     * Returns REFUSED if the refusals alone prevent a quorum, else UNCLEAR if any request may have run unseen. Refusals
+     * that end by themselves count as an outage.
      */
     static BackendException noQuorum(Tally tally, List<NodeFailure> failures) {
         Map<String, String> messages = new TreeMap<>();
         BackendException cause = null;
         int refused = 0;
         int permanent = 0;
+        int rejected = 0;
         boolean outcomeUnknown = false;
         for (NodeFailure failure : failures) {
             Kind kind = failure.cause().kind();
             permanent += failure.cause().isTransient() ? 0 : 1;
+            rejected += failure.cause().isOutage() ? 0 : 1;
             outcomeUnknown |= kind == Kind.UNCLEAR;
             refused += kind == Kind.REFUSED ? 1 : 0;
             if (cause == null || kind == Kind.REFUSED) {
@@ -44,8 +46,11 @@ final class RedlockErrors {
                 : outcomeUnknown ? Kind.UNCLEAR : Kind.UNAVAILABLE;
         String message = "No quorum: " + (tally.yes() + tally.no()) + " of " + tally.nodes() + " nodes responded, and "
                 + Tally.quorum(tally.nodes()) + " are needed: " + String.join("; ", messages.values());
-        return kind == Kind.REFUSED && permanent <= Tally.tolerated(tally.nodes())
-                ? BackendException.transientRefusal(message, cause)
-                : new BackendException(kind, message, cause, messages);
+        if (kind == Kind.REFUSED && permanent <= Tally.tolerated(tally.nodes())) {
+            return rejected > Tally.tolerated(tally.nodes())
+                    ? BackendException.outdatedLogin(message, cause)
+                    : new BackendException(outcomeUnknown ? Kind.UNCLEAR : Kind.UNAVAILABLE, message, cause, messages);
+        }
+        return new BackendException(kind, message, cause, messages);
     }
 }

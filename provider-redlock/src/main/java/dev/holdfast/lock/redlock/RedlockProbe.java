@@ -159,8 +159,9 @@ final class RedlockProbe {
             if (info.mayEvict()) {
                 claims.without(Property.EXCLUSION, Fault.MEMORY_PRESSURE);
                 String policy = info.evictionPolicy().isEmpty() ? "(not reported)" : info.evictionPolicy();
-                reasons.add(server + " has maxmemory-policy " + policy
-                        + ": locks may be evicted when memory is short; set maxmemory-policy noeviction");
+                reasons.add(
+                        server + " has maxmemory-policy " + policy
+                                + ": locks may be evicted when memory is short, which stops the node's votes for max-lease; set maxmemory-policy noeviction");
             }
             if (all.get(node).replicated()) {
                 claims.impossible();

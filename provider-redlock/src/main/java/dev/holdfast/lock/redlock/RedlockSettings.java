@@ -23,9 +23,22 @@ import java.util.stream.Stream;
  * @param operationTimeout the limit of one request to all nodes
  * @param nodeTimeout how long a request waits for the other nodes once a quorum has responded
  * @param maxLease the longest lease
+ * @param acceptsEviction whether a node that evicts keys may vote
  */
 record RedlockSettings(
-        List<RedisEndpoint> nodes, String namespace, long operationTimeout, long nodeTimeout, long maxLease) {
+        List<RedisEndpoint> nodes,
+        String namespace,
+        long operationTimeout,
+        long nodeTimeout,
+        long maxLease,
+        boolean acceptsEviction) {
+    /** A property of the nodes that the user vouches for. */
+    enum Assumption {
+        NOEVICTION
+    }
+
+    static final Option<Set<Assumption>> ASSUME = Option.anyOf("assume", Assumption.class);
+
     /** How long a request waits for the other nodes once a quorum has responded. */
     static final Option<Duration> NODE_TIMEOUT =
             Option.duration("node-timeout", Duration.ofMillis(50), Duration.ofMillis(5), Duration.ofSeconds(10));
@@ -34,7 +47,7 @@ record RedlockSettings(
     static final Option<Duration> MAX_LEASE =
             Option.duration("max-lease", Duration.ofSeconds(30), Duration.ofMillis(100), Duration.ofHours(1));
 
-    static final List<Option<?>> OPTIONS_ON_CLIENTS = List.of(NODE_TIMEOUT, MAX_LEASE);
+    static final List<Option<?>> OPTIONS_ON_CLIENTS = List.of(NODE_TIMEOUT, MAX_LEASE, ASSUME);
     static final List<Option<?>> OPTIONS = Stream.of(
                     OPTIONS_ON_CLIENTS, Tls.OPTIONS, List.of(CredentialsCache.PASSWORD_FILE))
             .<Option<?>>flatMap(List::stream)
@@ -106,7 +119,13 @@ record RedlockSettings(
                 MAX_LEASE + " is shorter than the shortest lease, which is " + LEASE_PER_NODE_TIMEOUT + " times "
                         + NODE_TIMEOUT);
         in.finish();
-        return new RedlockSettings(nodes, namespace, operationTimeout, nodeTimeout, maxLease);
+        return new RedlockSettings(
+                nodes,
+                namespace,
+                operationTimeout,
+                nodeTimeout,
+                maxLease,
+                in.get(ASSUME).contains(Assumption.NOEVICTION));
     }
 
     /** Returns the shortest lease, which is long enough that acquiring uses only a small part of it. */

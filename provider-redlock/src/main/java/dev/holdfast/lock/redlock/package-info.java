@@ -6,8 +6,8 @@
  * client releases its votes and waits for a notification or the next poll. A renewal needs a quorum too.
  *
  * <p><b>Safety.</b> Any two quorums share a node, and a node votes for one owner at a time. Lease validity counts from
- * before the first request, so it ends before the votes expire unless a node's clock jumps. A restarted or promoted
- * node abstains for {@code max-lease}, until the votes that it may have lost have expired. Attempts are numbered, so a
+ * before the first request, so it ends before the votes expire unless a node's clock jumps. A node that has restarted, been
+ * promoted or evicted keys abstains for {@code max-lease}, until the votes that it may have lost have expired. Attempts are numbered, so a
  * late rollback cannot delete a newer vote. Without tokens, only a fenced transaction can reject a holder that pauses
  * beyond its lease.
  *
@@ -18,7 +18,8 @@
  *   <li>Voting: {@code QuorumAttempt}, {@code QuorumRequest}, {@code Tally}, {@code RedlockScripts}.
  *   <li>Holding: {@code RedlockHold}, {@code QuorumRenewer}, {@code QuorumReleaser}.
  *   <li>Waiting: {@code ReleaseSubscriptions}.
- *   <li>Nodes: {@code NodeSet}, and for each {@code Node} a {@code RestartGuard} and {@code PendingReleases}.
+ *   <li>Nodes: {@code NodeSet}, and for each {@code Node} a {@code RestartGuard}, an {@code EvictionGuard} and
+ *       {@code PendingReleases}.
  *   <li>Guarantees: {@code RedlockProbe}, {@code NodeInfo}.
  *   <li>Inspection and revocation: {@code RedlockInspector}.
  * </ul>

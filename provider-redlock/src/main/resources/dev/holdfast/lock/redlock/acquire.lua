@@ -12,12 +12,14 @@
 -- ARGV[5]  the client ID; '' for a caller that does not join the queue; '*' for the holder, which ignores the queue
 -- ARGV[6]  the client's ticket, or 0 if it has none yet
 -- ARGV[7]  the reservation that the client needs, in milliseconds
+-- ARGV[8]  the number of keys that the server must have evicted; '' skips the check
 --
 -- Returns  1 if the owner has the vote
 --          2 likewise, if the uptime was checked and this connection may skip the check from now on
 --          { remaining milliseconds, value, ticket } of another owner's vote, a reservation or the revocation marker;
 --            the time is negative if the key never expires, and the ticket is 0 if the client was not queued
 --          -1 - n if the server has been a primary for only n seconds
+--          'evicted' if the server has evicted another number of keys
 local function ticketIfRefused(voteIsFree)
   if ARGV[5] == '*' then
     return nil
@@ -66,6 +68,9 @@ if ARGV[4] ~= '0' then
   if age < tonumber(ARGV[4]) then
     return -1 - math.max(age, 0)
   end
+end
+if ARGV[8] ~= '' and ARGV[8] ~= (string.match(redis.call('INFO', 'stats'), '\nevicted_keys:(%d+)') or '0') then
+  return 'evicted'
 end
 local ticket = not held and ticketIfRefused(true)
 if ticket then

@@ -215,7 +215,7 @@ final class ConnectionFactory {
             BackendException failure =
                     RedisErrors.errorReply(endpoint.server(), "the login", String.valueOf(e.getMessage()), e);
             return !failure.isTransient() && endpoint.login().mayBeOutdated(used)
-                    ? BackendException.transientRefusal(String.valueOf(failure.getMessage()), failure.getCause())
+                    ? BackendException.outdatedLogin(String.valueOf(failure.getMessage()), failure.getCause())
                     : failure;
         }
         if (e.getCause() instanceof SSLException rejected) {

@@ -219,6 +219,11 @@ final class ClusterDiscovery implements Discovery {
                         .sufficesBy(deadline);
     }
 
+    @Override
+    public boolean hasVoters() {
+        return latest().primaries().size() > 1;
+    }
+
     private Survey<ClusterView> survey(List<InetSocketAddress> members, Predicate<List<ClusterView>> suffice) {
         return new Survey<>(time, members, this::ask, suffice);
     }

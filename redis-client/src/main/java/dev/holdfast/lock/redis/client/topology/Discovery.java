@@ -30,6 +30,11 @@ interface Discovery {
         return false;
     }
 
+    /** Returns whether {@link #isConfirmed} can succeed. Does not block. */
+    default boolean hasVoters() {
+        return false;
+    }
+
     /** Asks whether a failover of this primary has begun. Returns false if no server says so in time. */
     default boolean isBeingReplaced(InetSocketAddress primary, long deadline) throws InterruptedException {
         return false;

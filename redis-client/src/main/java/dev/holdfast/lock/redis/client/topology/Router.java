@@ -123,6 +123,11 @@ final class Router {
         return primary != null && discovery.isConfirmed(primary, deadline);
     }
 
+    /** Returns whether {@link #isConfirmed} can succeed. Does not block. */
+    boolean hasVoters() {
+        return discovery.hasVoters();
+    }
+
     /** Returns whether a connector leads to a primary whose failover has begun or ended. */
     boolean isBeingReplaced(NodeConnector node, long deadline) throws InterruptedException {
         InetSocketAddress primary = primaryAt(node);

@@ -135,6 +135,11 @@ final class SentinelDiscovery implements Discovery {
         all().forEach(Sentinel::refresh);
     }
 
+    @Override
+    public boolean hasVoters() {
+        return mutex.get(() -> !knownIds.isEmpty());
+    }
+
     /** Counts IDs, because a Sentinel can have two addresses. A Sentinel that tells its ID also tells its peers. */
     @Override
     public boolean isConfirmed(InetSocketAddress server, long deadline) throws InterruptedException {

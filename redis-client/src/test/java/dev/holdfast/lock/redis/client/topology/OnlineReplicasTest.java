@@ -8,7 +8,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class OnlineReplicasTest {
-    private final OnlineReplicas replicas = new OnlineReplicas("primary", new VirtualTime());
+    private final OnlineReplicas replicas = new OnlineReplicas("primary", true, new VirtualTime());
 
     /** Returns whether a reading makes grants wait again for the second replica. The first one is up to date. */
     private boolean isAwaited(long millis, long primaryOffset, long replicaOffset) throws Exception {
