@@ -59,7 +59,10 @@ final class DriverSource implements ConnectionSource {
         if (tlsContextKey.isEmpty()) {
             // Without TLS the password is only as safe as the network, so pinning the server's key would not help.
             properties.setProperty("allowPublicKeyRetrieval", "true");
-        } else {
+        }
+        // A driver in an application server's own class loader cannot load the factory.
+        if (!tlsContextKey.isEmpty()
+                || Objects.equals(driver.getClass().getClassLoader(), getClass().getClassLoader())) {
             properties.setProperty("socketFactory", TlsSocketFactory.class.getName());
             properties.setProperty(TlsSocketFactory.CONTEXT, tlsContextKey);
         }

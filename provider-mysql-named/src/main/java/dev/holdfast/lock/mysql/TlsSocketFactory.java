@@ -9,19 +9,21 @@ import com.mysql.cj.protocol.StandardSocketFactory;
 import dev.holdfast.lock.spi.Tls;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.Socket;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Lets Connector/J use the PEM files of {@link Tls} in place of password-protected key store files. This class is
- * public only because Connector/J instantiates it by name.
+ * Lets Connector/J use the PEM files of {@link Tls} in place of password-protected key store files, and lets it close
+ * a TLS connection without waiting for the server. This class is public only because Connector/J instantiates it by name.
  */
 @SuppressWarnings("TypeParameterUnusedInFormals") // required by Connector/J's interface
 public final class TlsSocketFactory extends StandardSocketFactory {
-    /** The connection property that holds the key of a registered context. */
+    /** The connection property that holds the key of a registered context, or is empty for the driver's own TLS. */
     static final String CONTEXT = "holdfastTlsContext";
 
     private static final Map<String, Tls> CONTEXTS = new ConcurrentHashMap<>();
@@ -50,16 +52,33 @@ public final class TlsSocketFactory extends StandardSocketFactory {
         return super.connect(host, port, properties, loginTimeout);
     }
 
+    /**
+     * Closing an {@link SSLSocket} shuts down the output, and then waits for a blocked read or reads once itself. On a
+     * silent server, either would take the whole socket timeout.
+     */
     @Override
-    public <T extends Closeable> T performTlsHandshake(SocketConnection connection, ServerSession session)
-            throws IOException {
-        return handshake();
+    protected Socket createSocket(PropertySet properties) {
+        return new Socket() {
+            @Override
+            public void shutdownOutput() throws IOException {
+                super.shutdownOutput();
+                if (!isInputShutdown()) {
+                    shutdownInput();
+                }
+            }
+        };
     }
 
     @Override
-    public <T extends Closeable> T performTlsHandshake(SocketConnection connection, ServerSession session, Log log)
+    public <T extends Closeable> T performTlsHandshake(SocketConnection connection, ServerSession session)
             throws IOException {
-        return handshake();
+        return performTlsHandshake(connection, session, null);
+    }
+
+    @Override
+    public <T extends Closeable> T performTlsHandshake(
+            SocketConnection connection, ServerSession session, @Nullable Log log) throws IOException {
+        return contextKey.isEmpty() ? super.performTlsHandshake(connection, session, log) : handshake();
     }
 
     @SuppressWarnings("unchecked") // Connector/J's interface lets the caller choose the type

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  * Translates the URL parameters of Connector/J and of MariaDB's driver into the provider's options. A parameter that is
  * not listed here stays, so it is reported as an unknown option.
  *
- * <p>TLS follows the URL's parameters and the driver's default. Unlike MariaDB's driver, connections do not verify the
- * server with {@code sslMode=allow} or with driver 4's default, because Connector/J rejects a generated certificate.
+ * <p>TLS follows the URL's parameters and the driver's default. Connections never verify less than that driver,
+ * although Connector/J cannot verify a certificate that MariaDB has generated.
  *
  * <p>Parameters are not passed to the driver, because some, such as {@code autoReconnect}, break named locks.
  */
@@ -145,8 +145,11 @@ public final class JdbcParameters {
 
     private void translateTls() {
         SslMode mode = requestedMode();
-        if (mode == null && given.option("tls").isEmpty()) {
-            mode = defaultMode();
+        if (mode == null
+                && given.option("tls").isEmpty()
+                && given.scheme().equals("jdbc:mariadb")
+                && hasMariaDbDriver4()) {
+            mode = SslMode.VERIFY_IDENTITY;
         }
         if (mode != null) {
             result.option(MySqlSettings.SSL_MODE.name(), Option.word(mode));
@@ -166,18 +169,7 @@ public final class JdbcParameters {
         }
     }
 
-    /**
-     * Returns the mode of a JDBC URL without TLS parameters, or null if its driver does not encrypt by default. MariaDB's
-     * driver 4 requires TLS, but a lock URI can name a server that the driver never opens, and that has no TLS.
-     */
-    private @Nullable SslMode defaultMode() {
-        return switch (given.scheme()) {
-            case "jdbc:mysql" -> SslMode.PREFERRED;
-            case "jdbc:mariadb" -> hasMariaDbDriver4() ? SslMode.PREFERRED : null;
-            default -> null;
-        };
-    }
-
+    /** That driver requires TLS and verifies the server by default. */
     private static boolean hasMariaDbDriver4() {
         try {
             return DriverManager.getDriver("jdbc:mariadb://").getMajorVersion() >= 4;

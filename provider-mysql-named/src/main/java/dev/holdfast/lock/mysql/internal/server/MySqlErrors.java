@@ -214,10 +214,10 @@ public final class MySqlErrors {
         // Pools report exhaustion with this exception type.
         return e instanceof SQLTransientConnectionException && source.isBorrowed()
                 ? unavailable(settings.server(), source.timeoutMessage() + " (" + e.getMessage() + ")", e)
-                : connectFailed(settings.server(), settings.tls().isPresent(), e);
+                : connectFailed(settings.server(), settings.tls().isPresent(), settings.sslMode(), e);
     }
 
-    static BackendException connectFailed(String server, boolean tls, SQLException e) {
+    static BackendException connectFailed(String server, boolean tls, MySqlSettings.SslMode mode, SQLException e) {
         if (e instanceof UnusableSessionException) {
             return refusal(server + ": " + e.getMessage(), e);
         }
@@ -229,8 +229,7 @@ public final class MySqlErrors {
                 && !isCausedBy(e, EOFException.class)
                 && !isCausedBy(e, SocketException.class)) {
             String cause = rootMessage(e);
-            String hint =
-                    cause.startsWith("No subject alternative") || cause.startsWith("No name matching") ? NAME_HINT : "";
+            String hint = handshakeRemedy(cause, tls, mode);
             return new BackendException(Kind.REFUSED, server + ": the TLS handshake failed: " + cause + hint, e);
         }
         if (endsSession(e)) {
@@ -238,6 +237,18 @@ public final class MySqlErrors {
             return new BackendException(Kind.UNAVAILABLE, server + " cannot be reached: " + rootMessage(e) + hint, e);
         }
         return serverError(server, "login", e);
+    }
+
+    private static String handshakeRemedy(String cause, boolean tls, MySqlSettings.SslMode mode) {
+        if (cause.startsWith("No subject alternative") || cause.startsWith("No name matching")) {
+            return NAME_HINT;
+        }
+        if (mode == MySqlSettings.SslMode.PREFERRED) {
+            return "; renew the server's certificate if it has expired. With tls=false, the client sends plain text instead";
+        }
+        return tls || mode == MySqlSettings.SslMode.REQUIRED
+                ? ""
+                : "; give the server a certificate from a CA, and set tls=true&tls-ca=FILE";
     }
 
     private static BackendException serverError(String server, String operation, SQLException e) {
@@ -249,6 +260,9 @@ public final class MySqlErrors {
 
     /** A server that is not the primary may be in the middle of a failover, so the engine retries that refusal. */
     private static BackendException refusal(String message, SQLException e) {
+        if (e instanceof TransientRefusalException && (isLoginRejected(e) || isAccessDenied(e))) {
+            return BackendException.outdatedLogin(message, e);
+        }
         return isNotPrimary(e) || e instanceof TransientRefusalException
                 ? BackendException.transientRefusal(message, e)
                 : new BackendException(Kind.REFUSED, message, e);

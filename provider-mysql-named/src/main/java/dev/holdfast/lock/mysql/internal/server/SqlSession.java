@@ -1,5 +1,6 @@
 package dev.holdfast.lock.mysql.internal.server;
 
+import dev.holdfast.lock.spi.support.PooledConnections;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -30,6 +31,10 @@ public interface SqlSession {
         try {
             // c3p0 and Agroal never take back a connection whose wrapper was aborted.
             Connection driver = DriverObjects.unwrap(connection);
+            // Agroal unwraps a connection only while it is borrowed.
+            if (!driver.equals(connection)) {
+                PooledConnections.markBroken(connection);
+            }
             // Druid unwraps a closed wrapper too, although another borrower may have the connection by then.
             if (!connection.isClosed()) {
                 driver.abort(Runnable::run);
