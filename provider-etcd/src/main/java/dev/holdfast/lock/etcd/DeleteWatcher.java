@@ -76,11 +76,11 @@ final class DeleteWatcher {
                     .withRequireLeader(true)
                     .build();
             try {
-                Watch.Watcher started = connection
+                Watch.Watcher started = MemberChannel.detached(() -> connection
                         .client()
                         .jetcd()
                         .getWatchClient()
-                        .watch(keys.queuePrefix(), deletions, Watch.listener(this::onResponse, e -> end(), this::end));
+                        .watch(keys.queuePrefix(), deletions, Watch.listener(this::onResponse, e -> end(), this::end)));
                 watcher = started;
                 if (ended) {
                     started.close();

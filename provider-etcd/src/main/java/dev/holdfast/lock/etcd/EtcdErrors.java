@@ -35,12 +35,7 @@ final class EtcdErrors {
 
     /** Refusals that end with the next login, with an election, once a member has started, or with a new lease ID. */
     private static final List<String> TRANSIENT_REFUSALS = List.of(
-            INVALID_TOKEN,
-            OUTDATED_TOKEN,
-            OUTDATED_LOGIN,
-            "etcdserver: not leader",
-            "etcdserver: not capable",
-            "lease already exists");
+            INVALID_TOKEN, OUTDATED_TOKEN, "etcdserver: not leader", "etcdserver: not capable", "lease already exists");
 
     private static final Map<String, String> REMEDIES = new TreeMap<>(Map.of(
             "permission denied",
@@ -217,6 +212,9 @@ final class EtcdErrors {
                     Kind.REFUSED, "Sending " + request + " failed because of " + failure.text(), failure.cause());
         }
         String message = member + " refused " + request + ": " + failure.text();
+        if (failure.text().contains(OUTDATED_LOGIN)) {
+            return BackendException.outdatedLogin(message, failure.cause());
+        }
         return TRANSIENT_REFUSALS.stream().anyMatch(failure.text()::contains)
                 ? BackendException.transientRefusal(message, failure.cause())
                 : new BackendException(Kind.REFUSED, message, failure.cause());

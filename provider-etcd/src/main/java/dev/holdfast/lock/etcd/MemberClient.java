@@ -44,7 +44,7 @@ final class MemberClient {
 
     /** Sends one request, and fails it if another cluster responds. */
     <R extends Response> CompletableFuture<R> send(Function<Client, CompletableFuture<R>> request) {
-        return request.apply(jetcd).handle((response, failure) -> {
+        return MemberChannel.detached(() -> request.apply(jetcd)).handle((response, failure) -> {
             if (failure != null) {
                 throw translate(failure);
             }
