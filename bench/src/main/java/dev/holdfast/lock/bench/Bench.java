@@ -22,7 +22,7 @@ public final class Bench {
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
             --only   measures only these workloads: few, request, busy (these three are in the chart), single, keys,
-                     pods, group, permits, reads, replicated
+                     pods, group, permits, reads, replica, replicated
             A complete run without violations updates bench/results.md and docs/benchmarks.svg; any other run writes
             to bench/target/results.""";
 
@@ -62,7 +62,8 @@ public final class Bench {
                 workloads.stream().allMatch(workload -> suite.peers(workload).isEmpty()));
         Bench bench = new Bench(Duration.ofMillis(quick ? 200 : 500), workloads);
         boolean complete = backends.isEmpty() && !quick && bench.measuresEverything();
-        boolean replicated = backends.isEmpty() && workloads.contains(ReplicatedThroughput.WORKLOAD);
+        boolean replicated =
+                backends.isEmpty() && workloads.stream().anyMatch(ReplicatedThroughput.WORKLOADS::contains);
         if (suites.isEmpty() && existing.isEmpty() && !memory && !failover) {
             throw exitWithUsage(
                     "These workloads do not run on these backends; name no backend to run them wherever they apply");
@@ -150,7 +151,12 @@ public final class Bench {
             }
             if (replicated) {
                 log("locks that wait for a Redis replica");
-                ReplicatedThroughput.measure(duration, results);
+                ReplicatedThroughput.measure(
+                        workloads.stream()
+                                .filter(ReplicatedThroughput.WORKLOADS::contains)
+                                .toList(),
+                        duration,
+                        results);
             }
             if (failover) {
                 log("killing Redis primaries");

@@ -18,21 +18,20 @@ import redis.clients.jedis.RedisSentinelClient;
 
 /** Measures free locks on a healthy Sentinel deployment, where each grant waits for the replica. */
 final class ReplicatedThroughput {
-    static final Workload WORKLOAD = Workload.REPLICATED;
+    static final List<Workload> WORKLOADS = List.of(Workload.REPLICA, Workload.REPLICATED);
 
     static final List<Peer> PEERS = List.of(
-            new Peer("Holdfast, `wait-replicas=auto`", sentinels -> {
-                LockClient locks = LockProviders.open(
-                        sentinels.toBuilder().option("wait-replicas", "auto").build());
+            new Peer("Holdfast", sentinels -> {
+                LockClient locks = LockProviders.open(sentinels);
                 return new Peer.Client(name -> locks.acquire(Peer.request(name)), locks);
             }),
-            new Peer("Holdfast, the same on Lettuce", sentinels -> {
+            new Peer("Holdfast on Lettuce", sentinels -> {
                 RedisURI.Builder uri = RedisURI.builder().withSentinelMasterId(RedisSentinels.MASTER);
                 sentinels.hosts(0).forEach(host -> uri.withSentinel(host.getHostString(), host.getPort()));
                 RedisClient lettuce = RedisClient.create();
                 return onClient(LettuceLockProvider.on(lettuce, uri.build()), lettuce);
             }),
-            new Peer("Holdfast, the same on a Jedis pool of 8", sentinels -> {
+            new Peer("Holdfast on a Jedis pool of 8", sentinels -> {
                 RedisSentinelClient jedis = RedisSentinelClient.builder()
                         .masterName(RedisSentinels.MASTER)
                         .sentinels(sentinels.hosts(0).stream()
@@ -46,14 +45,14 @@ final class ReplicatedThroughput {
     private ReplicatedThroughput() {}
 
     private static Peer.Client onClient(LockProvider provider, AutoCloseable library) {
-        LockClient locks = LockClient.open(provider, LockOptions.parse("redis://?wait-replicas=auto"));
+        LockClient locks = LockClient.open(provider, LockOptions.parse("redis:"));
         return new Peer.Client(name -> locks.acquire(Peer.request(name)), () -> {
             locks.close();
             library.close();
         });
     }
 
-    static void measure(Duration duration, Results results) throws Exception {
+    static void measure(List<Workload> workloads, Duration duration, Results results) throws Exception {
         List<Peer.Client> clients = new ArrayList<>();
         try (RedisSentinels servers = RedisSentinels.start()) {
             RedisStats stats = new RedisStats(
@@ -62,13 +61,15 @@ final class ReplicatedThroughput {
                 for (Peer peer : PEERS) {
                     clients.add(peer.opener().open(LockOptions.parse(servers.uri())));
                 }
-                Rounds.measure(
-                        WORKLOAD,
-                        PEERS,
-                        duration,
-                        results,
-                        (workload, peer, seed, length) -> new LoadRun(workload, seed)
-                                .measure(List.of(clients.get(PEERS.indexOf(peer))), stats, length));
+                for (Workload each : workloads) {
+                    Rounds.measure(
+                            each,
+                            PEERS,
+                            duration,
+                            results,
+                            (workload, peer, seed, length) -> new LoadRun(workload, seed)
+                                    .measure(List.of(clients.get(PEERS.indexOf(peer))), stats, length));
+                }
             } finally {
                 stats.close();
                 for (Peer.Client client : clients) {

@@ -97,7 +97,7 @@ final class Report {
     private void workloadTable(Workload workload) {
         table(
                 workload.title + " (" + workload + ")",
-                workload == ReplicatedThroughput.WORKLOAD
+                ReplicatedThroughput.WORKLOADS.contains(workload)
                         ? List.of(new Backend(FailoverRecovery.SENTINEL.name(), ReplicatedThroughput.PEERS))
                         : backends(suite -> suite.peers(workload)),
                 workload,

@@ -58,7 +58,7 @@ interface Suite {
     /** Returns everything that is measured on a workload, with Holdfast first. */
     default List<Peer> peers(Workload workload) {
         List<Peer> rivals = switch (workload) {
-            case REPLICATED -> List.of();
+            case REPLICA, REPLICATED -> List.of();
             case GROUP -> groupLocks();
             case PERMITS -> semaphores();
             case READS -> readWriteLocks();

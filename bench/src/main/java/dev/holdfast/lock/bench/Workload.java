@@ -23,8 +23,10 @@ enum Workload {
     PERMITS("Semaphores", 4, 16, Names.SHARED, 100),
     /** A few instances whose threads share one read-write lock, and mostly read. */
     READS("Read-write locks", 4, 8, Names.SHARED, 5),
-    /** One instance whose threads take free locks that a Redis replica acknowledges. */
-    REPLICATED("Each grant waits for a Redis replica", 1, 16, Names.UNIQUE, 0);
+    /** One caller that takes free locks that a Redis replica acknowledges. */
+    REPLICA("Each grant waits for a Redis replica, on one thread", 1, 1, Names.UNIQUE, 0),
+    /** {@link #REPLICA} on many threads. */
+    REPLICATED("Each grant waits for a Redis replica, on 32 threads", 1, 32, Names.UNIQUE, 0);
 
     static final List<Workload> CHARTED = List.of(REQUEST, BUSY, FEW);
 
@@ -79,7 +81,7 @@ enum Workload {
             case BUSY -> List.of(FEW, PODS, BUSY);
             case REQUEST, SINGLE -> List.of(FEW, this);
             // A long compilation counts only when it ends, so one quiet turn proves little where most code is new.
-            case FEW, REPLICATED -> List.of(this, this, this);
+            case FEW, REPLICA, REPLICATED -> List.of(this, this, this);
             default -> List.of(this);
         };
     }
@@ -94,7 +96,7 @@ enum Workload {
             // Holdfast's time slices for permits must end within the turn, or the turn would not include the queue.
             case BUSY, PERMITS -> 8;
             case READS, GROUP -> 4;
-            case FEW, PODS, REPLICATED -> 2;
+            case FEW, PODS, REPLICA, REPLICATED -> 2;
             case REQUEST, SINGLE, KEYS -> 1;
         };
     }
@@ -107,7 +109,7 @@ enum Workload {
             case PODS -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99, Metric.FAIRNESS);
             case PERMITS -> List.of(Metric.PERMITS_IN_USE, Metric.WAIT_P99, Metric.FAIRNESS);
             case READS -> List.of(Metric.THROUGHPUT, Metric.WRITER_P99, Metric.READER_P99);
-            case FEW, KEYS, GROUP, REPLICATED -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99);
+            case FEW, KEYS, GROUP, REPLICA, REPLICATED -> List.of(Metric.THROUGHPUT, Metric.WAIT_P99);
         };
     }
 
