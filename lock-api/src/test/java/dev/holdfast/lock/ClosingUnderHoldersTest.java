@@ -70,7 +70,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             LockClient client = open();
             RecordingListener events = new RecordingListener();
             client.addListener(events);
-            Lease plain = client.acquire(LockRequest.of("plain"));
+            Lease plain = join(client.acquireAsync(LockRequest.of("plain")));
             CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
             assertThatThrownBy(() -> client.run(X, lease -> {
                         lease.onLost(loss::complete);
@@ -85,7 +85,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                     .hasMessageContaining("the client was closed");
             assertThat(since(0)).isBetween(s(29), s(36));
             assertThat(plain.isHeld()).isFalse();
-            assertThat(warnings).hasSize(2).last().asString().contains("Code under lock \"x\" is still running");
+            assertThat(warnings).hasSize(2).last().asString().contains("Code under lock \"x\" may still be running");
             assertThat(events.events)
                     .anyMatch(event -> event.startsWith("lost x"))
                     .noneMatch(event -> event.startsWith("released x"));
@@ -275,7 +275,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aPlainLeaseIsReleasedAtTheTimeoutAndTakesNoTimeFromListeners() throws Exception {
+    void aPlainLeaseIsLeftToExpireAtTheTimeoutAndTakesNoTimeFromListeners() throws Exception {
         timed(() -> {
             LockClient client = open();
             Lease plain = client.acquire(LockRequest.of("plain"));
@@ -284,8 +284,10 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             join(startClosing(client));
             assertThat(since(0)).isBetween(ms(4900), ms(5200));
             assertThat(takenWhileStopping).isCompletedWithValue(true);
-            assertThat(plain.isHeld()).isFalse();
-            assertThat(server.size()).isZero();
+            assertThat(plain.state()).isEqualTo(LeaseState.LOST);
+            assertThat(server.isHeld("holdfast", "x")).isFalse();
+            other().acquire(LockRequest.of("plain").waitUpTo(s(60))).close();
+            assertThat(since(0)).isBetween(s(29), s(36));
         });
     }
 
@@ -355,21 +357,6 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                 assertThat(nested.isHeld()).isFalse();
             }
             assertThat(takenWhileStopping).isCompletedWithValue(true);
-        });
-    }
-
-    @Test
-    void theWaitForPlainLeasesLeavesTimeToReleaseThem() throws Exception {
-        timed(() -> {
-            LockClient client = open();
-            List<Lease> leases = new ArrayList<>();
-            for (int i = 0; i < 1000; i++) {
-                leases.add(client.acquire(LockRequest.of("n" + i)));
-            }
-            link.delay(ms(20));
-            join(startClosing(client));
-            assertThat(server.size()).isZero();
-            assertThat(leases).noneMatch(Lease::isHeld);
         });
     }
 
@@ -453,7 +440,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             assertThat(lease.isHeld()).isFalse();
             assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
             join(closing);
-            assertThat(since(0)).isLessThan(ms(besideABody ? 7500 : 7400));
+            assertThat(since(0)).isLessThanOrEqualTo(ms(7700));
         });
     }
 
@@ -476,7 +463,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                 assertThat(lease.isHeld()).isEqualTo(askMillis < 2500);
                 join(closing);
                 assertThat(since(0)).isBetween(ms(endMillis), ms(endMillis + 200));
-                assertThat(server.isHeld("holdfast", "x")).isEqualTo(awaited);
+                assertThat(server.isHeld("holdfast", "x")).isTrue();
             }
         });
     }

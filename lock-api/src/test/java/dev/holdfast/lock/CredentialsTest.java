@@ -207,9 +207,10 @@ class CredentialsTest extends VirtualTimeTestBase {
             public LockBackend open(LockOptions options, TimeSource clock) throws BackendException {
                 CredentialsCache cache = CredentialsCache.of(options);
                 boolean mayChange = becauseOfLogin && cache.mayBeOutdated(cache.current());
+                String message = becauseOfLogin ? "check the password" : "refused";
                 throw mayChange
-                        ? BackendException.transientRefusal("refused", null)
-                        : new BackendException(BackendException.Kind.REFUSED, "refused", null);
+                        ? BackendException.outdatedLogin(message, null)
+                        : new BackendException(BackendException.Kind.REFUSED, message, null);
             }
         };
     }
@@ -238,6 +239,26 @@ class CredentialsTest extends VirtualTimeTestBase {
                         .matches(refusal -> String.valueOf(refusal.getMessage()).contains("white space") == named);
             }
         });
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            value = {
+                "`secret `|white space",
+                "\"secret\"|quotes",
+                "'secret'|quotes",
+                "`secret\nmore`|second line",
+                "secret?tls=true|further option"
+            })
+    void aLikelyMistakeInAFixedPasswordIsNamed(String password, String mistake) {
+        LockOptions options =
+                LockOptions.builder("memory").user("app").password(password).build();
+        assertThatThrownBy(() -> LockClient.open(refusing(true), options, time))
+                .isInstanceOf(LockRefusedException.class)
+                .hasMessageContaining(mistake)
+                .hasMessageNotContaining("secret");
     }
 
     @Test

@@ -6,10 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.LockBackend;
+import dev.holdfast.lock.spi.support.Mark;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class HoldAtLeastTest extends VirtualTimeTestBase {
     @Test
@@ -268,8 +271,12 @@ class HoldAtLeastTest extends VirtualTimeTestBase {
     }
 
     private LockClient openWithSessions() {
+        return openWith(HoldModel.SESSION);
+    }
+
+    private LockClient openWith(HoldModel model) {
         provider.observed = new LockBackend.Observed(
-                provider.declared().toBuilder().hold(HoldModel.SESSION).build(), List.of());
+                provider.declared().toBuilder().hold(model).build(), List.of());
         return open();
     }
 
@@ -287,6 +294,41 @@ class HoldAtLeastTest extends VirtualTimeTestBase {
                     assertThat(next.isHeld()).isTrue();
                 }
             }
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "CONNECTION, true, 3000, 3000",
+        "CONNECTION, false, 3000, 3000",
+        "CONNECTION, true, 60000, 4800",
+        "SESSION, true, 3000, 3000",
+        "SESSION, true, 60000, 0"
+    })
+    void closingWaitsOutAMinimumThatOnlyTheClientKeeps(HoldModel model, boolean released, int minimum, int closedAt)
+            throws Exception {
+        provider.hold = ScriptedProvider.ScriptedHold::new;
+        timed(() -> {
+            LockClient client = openWith(model);
+            Lease lease = client.acquire(X.lease(s(1)).holdAtLeast(ms(minimum)));
+            if (released) {
+                lease.close();
+            }
+            var next = start(() -> other().call(X.waitUpTo(s(20)), granted -> since(0)));
+            client.close();
+            assertThat(since(0)).isBetween(ms(closedAt), ms(closedAt + 100));
+            assertThat(join(next)).isGreaterThanOrEqualTo(ms(closedAt));
+        });
+    }
+
+    @Test
+    void aMarkDoesNotDelayClosing() throws Exception {
+        timed(() -> {
+            try (LockClient client = openWith(HoldModel.CONNECTION)) {
+                Mark mark = new Mark("job");
+                client.run(X.owner(mark).holdAtLeast(s(3)), lease -> mark.keep());
+            }
+            assertThat(since(0)).isZero();
         });
     }
 

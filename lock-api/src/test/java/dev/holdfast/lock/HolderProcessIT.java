@@ -69,7 +69,7 @@ class HolderProcessIT {
 
     @Test
     void aHookWaitsForAnEarlierCloseWhoseWarningIsPrinted() throws Exception {
-        assertThat(run("second close")).contains("is still running", "taken after closing: true");
+        assertThat(run("second close")).contains("may still be running", "taken after closing: true");
     }
 
     @ParameterizedTest

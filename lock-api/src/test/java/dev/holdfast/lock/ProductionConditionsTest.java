@@ -50,7 +50,7 @@ class ProductionConditionsTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aTransientRefusalIsRetriedWithinTheWaitAndThrownAtItsEnd() throws Exception {
+    void aTransientRefusalIsRetriedWithinTheWaitAndIsAnOutageAtItsEnd() throws Exception {
         provider.acquire = (backend, attempt, deadline) -> {
             if (now().compareTo(s(2)) < 0) {
                 throw readOnly;
@@ -59,9 +59,9 @@ class ProductionConditionsTest extends VirtualTimeTestBase {
         };
         timed(() -> {
             try (LockClient client = open()) {
-                assertThatThrownBy(() -> client.tryAcquire(X)).isInstanceOf(LockRefusedException.class);
+                assertThatThrownBy(() -> client.tryAcquire(X)).isInstanceOf(LockUnavailableException.class);
                 assertThatThrownBy(() -> client.acquire(X.waitUpTo(s(1))))
-                        .isInstanceOf(LockRefusedException.class)
+                        .isInstanceOf(LockUnavailableException.class)
                         .hasMessageContaining("READONLY");
                 assertThat(now()).isEqualTo(s(1));
                 assertThat(client.acquire(X.waitForever()).isHeld()).isTrue();
@@ -227,17 +227,17 @@ class ProductionConditionsTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void openingOnAProviderWarnsOfUnmetRequirementsInTheEnvironment() {
-        System.setProperty(LockProviders.REQUIRE_PROPERTY, "correctness");
-        try {
-            open().close();
-        } finally {
-            System.clearProperty(LockProviders.REQUIRE_PROPERTY);
+    void openingOnAProviderEnforcesTheRequirementsInTheEnvironment() {
+        for (String required : List.of("correctness", "nonsense")) {
+            System.setProperty(LockProviders.REQUIRE_PROPERTY, required);
+            try {
+                assertThatThrownBy(this::open)
+                        .isInstanceOf(LockConfigurationException.class)
+                        .hasMessageContaining(required);
+            } finally {
+                System.clearProperty(LockProviders.REQUIRE_PROPERTY);
+            }
         }
-        assertThat(warnings)
-                .singleElement()
-                .asString()
-                .contains("HOLDFAST_REQUIRE", "correctness", "LockProviders.open(provider, options)");
     }
 
     @Test

@@ -2,11 +2,10 @@ package dev.holdfast.lock.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockProviders;
-import dev.holdfast.lock.cli.text.LibraryLog;
-import dev.holdfast.lock.testing.LoggedWarnings;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -14,17 +13,16 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** An option that a wrong separator has made part of another option's value causes a warning, on every provider. */
-@Isolated("the commands of other tests configure the same logger")
+/** An option that a wrong separator has made part of another option's value is refused, on every provider. */
 class SwallowedOptionsTest {
     /** Reserves a port that refuses connections. */
     private final Socket server = new Socket();
@@ -53,22 +51,27 @@ class SwallowedOptionsTest {
             jdbc:postgresql | ApplicationName=shop?tls=true                    | tls
             jdbc:postgresql | password=hush?namespace=shop                     | namespace
             jdbc:postgresql | password=a?hush=b                                | ''
+            jdbc:postgresql | password=hush;label=a?tls=b                      | ''
             jdbc:postgresql | options=-c search_path=shop&ApplicationName=who? | ''
             mongodb         | retryWrites=true?namespace=shop                  | namespace
             mongodb         | appName=Cluster0?ssl=true                        | ssl
             """)
-    void theLibraryNamesTheOptionWithoutApplyingIt(String scheme, String query, String expected) {
-        LibraryLog.setEnabled(true);
-        try (LoggedWarnings warnings = new LoggedWarnings(LockClient.class);
-                LockClient client = LockProviders.open(uri(scheme, "connect=lazy&" + query))) {
-            List<String> named = warnings.messages().stream()
-                    .filter(message -> message.contains("is not applied"))
-                    .map(message -> message.split("\"", -1)[1])
-                    .toList();
-            assertThat(String.join(" ", named)).isEqualTo(expected);
-            assertThat(warnings.messages()).noneMatch(message -> message.contains("hush"));
-            assertThat(client.namespace()).isEqualTo("holdfast");
-        }
+    void theLibraryNamesTheOption(String scheme, String query, String expected) {
+        LockConfigurationException refusal = catchThrowableOfType(
+                LockConfigurationException.class,
+                () -> LockProviders.open(uri(scheme, "connect=lazy&" + query)).close());
+        List<String> problems = refusal == null ? List.of() : refusal.problems();
+        assertThat(problems.stream().map(problem -> problem.split("\"", -1)[1]).collect(Collectors.joining(" ")))
+                .isEqualTo(expected);
+        assertThat(problems).noneMatch(problem -> problem.contains("hush"));
+    }
+
+    @Test
+    void anOptionInThePathIsRefusedToo() {
+        assertThatThrownBy(
+                        () -> LockProviders.open("etcd://127.0.0.1:" + server.getLocalPort() + "/app;namespace=shop"))
+                .isInstanceOf(LockConfigurationException.class)
+                .hasMessageContaining("?namespace=");
     }
 
     @ParameterizedTest
@@ -81,14 +84,12 @@ class SwallowedOptionsTest {
     }
 
     @Test
-    void aCommandPrintsTheWarning(@TempDir Path directory) throws Exception {
+    void aCommandPrintsTheRefusal(@TempDir Path directory) throws Exception {
         String uri = uri("jdbc:mysql", "serverTimezone=UTC?namespace=shop");
         ChildJvm.Result result = ChildJvm.run(
                 directory,
                 Map.of(),
                 List.of("-cp", System.getProperty("java.class.path"), Holdfast.class.getName(), "list", uri));
-        assertThat(result.err())
-                .containsOnlyOnce("is not applied")
-                .contains("holdfast: Option \"namespace\"", "\"serverTimezone\"", "&namespace=");
+        assertThat(result.err()).contains("option \"namespace\"", "\"serverTimezone\"", "&namespace=");
     }
 }

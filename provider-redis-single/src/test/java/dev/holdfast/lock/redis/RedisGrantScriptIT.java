@@ -33,7 +33,7 @@ class RedisGrantScriptIT {
     private static Object acquire(Jedis server, String replicationId) {
         RedisScript script = RedisLayout.HOLDFAST.acquire;
         return TaggedScripts.run(
-                List.of(replicationId, "time", "", "owner.1", "30000", "", "200", KEY + ":"),
+                List.of("," + replicationId + "=", "time", "", "owner.1", "30000", "", "200", KEY + ":"),
                 tagged -> server.eval(
                         new String(script.source(), StandardCharsets.UTF_8), List.of(KEY, COUNTER), tagged));
     }

@@ -27,7 +27,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -38,7 +37,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
-import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.RedisClient;
 
 /** Tests {@code wait-replicas=auto} while the replicas of one primary come, hang and go. */
@@ -110,7 +108,7 @@ class RedisReplicaWaitIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"URI", "Lettuce", "Redisson", "JedisPool"})
-    void aSilentReplicaStopsOnlyGrantsUntilItResponds(String type) throws Exception {
+    void aSilentReplicaStopsOnlyGrantsUntilItRespondsByDefault(String type) throws Exception {
         List<InetSocketAddress> server = List.of(InetSocketAddress.createUnresolved("127.0.0.1", primary.port()));
         try (ApplicationClient application = type.equals("URI")
                         ? new ApplicationClient(new RedisLockProvider(), () -> "", () -> {})
@@ -118,7 +116,7 @@ class RedisReplicaWaitIT {
                 LockClient client = LockClient.open(
                         application.provider(),
                         LockOptions.parse(
-                                (type.equals("URI") ? primary.uri() : "redis://") + AUTO + "&operation-timeout=3s"))) {
+                                (type.equals("URI") ? primary.uri() : "redis://") + "?operation-timeout=3s"))) {
             Lease held = client.acquire(LockRequest.of("held"));
             List<CompletableFuture<Lease>> patient;
             replica.pause();
@@ -356,28 +354,5 @@ class RedisReplicaWaitIT {
             admin.aclSetUser("limited", "reset", "on", ">hush", "~*", "&*", "+@all", "-" + command);
         }
         return primary.uri().replace("://", "://limited:hush@");
-    }
-
-    @Test
-    void aClientThatIgnoresReplicasWarnsOnceUnlessThatIsDeliberate() throws Exception {
-        try (LoggedWarnings warnings = new LoggedWarnings()) {
-            Stream.of("wait-replicas=auto", "wait-replicas=0", "wait-replicas=1", "assume=no-failover")
-                    .forEach(option -> clients.open(primary.uri() + "?" + option));
-            assertThat(warnings.lines()).isEmpty();
-
-            LockClient client = clients.open(primary.uri());
-            long probes = primary.calls("config|get");
-            try (Jedis admin = primary.admin()) {
-                admin.sendCommand(Command.CLIENT, "KILL", "TYPE", "normal");
-            }
-            client.run(X.waitUpTo(Duration.ofSeconds(20)), lease -> {});
-            Wait.until("the client has probed again", () -> primary.calls("config|get") > probes);
-
-            assertThat(warnings.lines())
-                    .filteredOn(line -> line.contains("replica"))
-                    .singleElement()
-                    .asString()
-                    .contains("set wait-replicas=auto");
-        }
     }
 }

@@ -85,8 +85,8 @@ class RedisServersTest {
             redis-sentinel://a?master=m&sentinel-tls=maybe         | in the options sentinel-tls*
             redis-sentinel://a?master=m&sentinel-tls-ca=ca.pem     | need tls=true
             redis-cluster://a/2                                    | only database 0
-            redis://a?wait-replicas=all                            | expected auto, or a whole number
-            redis://a?wait-replicas=-1                             | expected auto, or a whole number
+            redis://a?wait-replicas=all                            | expected visible, auto, or a whole number
+            redis://a?wait-replicas=-1                             | expected visible, auto, or a whole number
             redis-cluster://a?topology=sentinel                    | means topology=cluster
             rediss-cluster://a?tls=false                           | means TLS
             redis://a,b                                            | redis-cluster://

@@ -10,6 +10,7 @@ import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -23,6 +24,8 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -319,5 +322,32 @@ class RedissonLayoutIT {
         assertThatThrownBy(() -> LockClient.open(new RedisLockProvider(), server.options("?layout=curator")))
                 .isInstanceOf(LockConfigurationException.class)
                 .hasMessageContaining("holdfast or redisson");
+    }
+
+    @Test
+    void revokingDeletesOnlyAHashThatIsALock() throws Exception {
+        String client = UUID.randomUUID().toString();
+        try (Jedis admin = server.admin()) {
+            admin.hset("order", Map.of("count", "1", "customer", "42"));
+            admin.hset("settings", "mode", "dark");
+            admin.hset("version", "v1.2:5", "1");
+            admin.hset("negative", client + ":-57", "1");
+            redisson.getReadWriteLock("write").writeLock().lock(1, TimeUnit.MINUTES);
+
+            for (String name : List.of("order", "settings", "version")) {
+                assertThatThrownBy(() -> onJedis.revoke(name, holderOf(name)))
+                        .isInstanceOf(LockRefusedException.class)
+                        .hasMessageContaining("not a lock");
+                assertThat(admin.exists(name)).isTrue();
+            }
+            for (String name : List.of("negative", "write")) {
+                assertThat(onJedis.revoke(name, holderOf(name))).isTrue();
+                assertThat(admin.exists(name)).isFalse();
+            }
+        }
+    }
+
+    private String holderOf(String name) throws InterruptedException {
+        return onJedis.inspect(name).orElseThrow().holder().orElseThrow().id();
     }
 }

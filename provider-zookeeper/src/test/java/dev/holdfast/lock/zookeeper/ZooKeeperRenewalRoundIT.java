@@ -38,6 +38,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.ACL;
+import org.apache.zookeeper.data.Stat;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -59,6 +60,7 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
     private volatile Callable<?> beforeCheck = () -> null;
     private volatile Callable<?> afterCheck = () -> null;
     private volatile boolean readsFail;
+    private volatile boolean readsAreStale;
     private CuratorFramework curator;
     private LockBackend backend;
 
@@ -85,6 +87,8 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
             reads.add(path);
             if (readsFail) {
                 callback.processResult(Code.CONNECTIONLOSS.intValue(), path, context, null);
+            } else if (readsAreStale) {
+                callback.processResult(Code.OK.intValue(), path, context, new Stat());
             } else {
                 super.exists(path, watch, callback, context);
             }
@@ -171,8 +175,8 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
         renew(deadline(), oldest);
 
         assertThat(reads)
-                .containsExactlyInAnyOrderElementsOf(
-                        young.stream().map(this::path).toList());
+                .hasSize(young.size() - 1)
+                .isSubsetOf(young.stream().map(this::path).toList());
     }
 
     @Test
@@ -217,11 +221,27 @@ class ZooKeeperRenewalRoundIT extends SingleServerFixture {
         states.subList(1, 3).forEach(ZooKeeperRenewalRoundIT::assertRevoked);
     }
 
+    /** A server of ZooKeeper 3.9.3 can skip a deletion. */
+    @Test
+    void theLeadersResponseOverrulesAStaleRead() throws Exception {
+        connect();
+        Hold quiet = acquire("quiet");
+        Hold revoked = acquire("revoked");
+        revoke(revoked);
+        readsAreStale = true;
+
+        List<HoldState> states = renew(deadline(), quiet, revoked);
+
+        assertThat(states.get(0)).isInstanceOf(HoldState.Held.class);
+        assertRevoked(states.get(1));
+    }
+
     @Test
     void failedReadConfirmsNoLock() throws Exception {
         connect();
         Hold revoked = acquire("revoked");
         revoke(revoked);
+        revoke(acquire("second"));
         readsFail = true;
         assertThatThrownBy(() -> renew(deadline(), revoked))
                 .isInstanceOf(BackendException.class)

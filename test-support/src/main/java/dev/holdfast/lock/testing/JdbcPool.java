@@ -9,8 +9,6 @@ import com.p6spy.engine.spy.P6DataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import io.agroal.api.AgroalDataSource;
 import io.agroal.api.configuration.supplier.AgroalDataSourceConfigurationSupplier;
-import io.agroal.api.exceptionsorter.MySQLExceptionSorter;
-import io.agroal.api.exceptionsorter.PostgreSQLExceptionSorter;
 import io.agroal.api.security.NamePrincipal;
 import io.agroal.api.security.SimplePassword;
 import java.lang.reflect.InvocationHandler;
@@ -38,7 +36,7 @@ public enum JdbcPool {
     /** c3p0 never takes back a connection whose proxy was aborted. */
     C3P0,
     C3P0_IN_P6SPY,
-    /** Quarkus's pool, with the exception sorter that Quarkus sets. Its wrapper counts as closed once the driver's is. */
+    /** Has no exception sorter outside Quarkus. Its wrapper counts as closed once the driver's is. */
     AGROAL;
 
     /**
@@ -116,10 +114,6 @@ public enum JdbcPool {
                 AgroalDataSource pool = AgroalDataSource.from(new AgroalDataSourceConfigurationSupplier()
                         .metricsEnabled()
                         .connectionPoolConfiguration(settings -> settings.maxSize(50)
-                                .exceptionSorter(
-                                        url.startsWith("jdbc:postgresql:")
-                                                ? new PostgreSQLExceptionSorter()
-                                                : new MySQLExceptionSorter())
                                 .connectionFactoryConfiguration(login -> login.jdbcUrl(url)
                                         .principal(new NamePrincipal(user))
                                         .credential(new SimplePassword(password)))));

@@ -21,7 +21,6 @@ final class SentinelAdapter {
             case "shedlock" -> new ShedLockAdapter(SpringRedis.connectToSentinel(sentinel), true);
             case "spring" -> new SpringIntegrationAdapter(SpringRedis.connectToSentinel(sentinel));
             case "holdfast" -> new HoldfastAdapter(holdfast);
-            case "holdfast-wait" -> new HoldfastAdapter(holdfast + "&wait-replicas=auto");
             default -> throw new IllegalArgumentException("Unknown library " + library);
         };
     }

@@ -140,8 +140,7 @@ record Subject(
             onSentinel("redisson", "Redisson", "redisson"),
             onSentinel("shedlock", "ShedLock `safeUpdate`", "shedlock-core"),
             onSentinel("spring", "Spring Integration", "spring-integration-core"),
-            onSentinel("holdfast", "Holdfast (fixed lease)", "holdfast-lock-api"),
-            onSentinel("holdfast-wait", "Holdfast `wait-replicas=auto` (fixed lease)", "holdfast-lock-api"));
+            onSentinel("holdfast", "Holdfast (fixed lease)", "holdfast-lock-api"));
 
     static final List<Subject> ALL = Stream.of(ON_ONE_SERVER, List.of(REDISSON_RESET), ON_CLUSTER, ON_SENTINEL)
             .flatMap(List::stream)

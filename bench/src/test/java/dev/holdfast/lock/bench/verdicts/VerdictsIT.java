@@ -45,8 +45,7 @@ class VerdictsIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"holdfast-failover, failed, two holders", "holdfast-wait-failover, passed, refused before the failover"
-    })
+    @CsvSource({"shedlock-failover, failed, two holders", "holdfast-failover, passed, refused before the failover"})
     void failoverLosesALockUnlessItsGrantWaitsForTheReplica(String name, String result, String event) throws Exception {
         Subject subject = Subject.named(name);
         Path target = Path.of("target");

@@ -38,9 +38,6 @@ final class Shutdown {
     /** The time that a backend gets beyond the deadline, which leaves a margin to the 500 ms of rule C2. */
     private static final long DISCONNECT_TIME = Duration.ofMillis(450).toNanos();
 
-    /** The wait for plain leases ends this much earlier for each lock, so that thousands can still be released. */
-    private static final long TIME_PER_RELEASE = Duration.ofMillis(1).toNanos();
-
     /** A plain lease answers {@code isHeld()} with true for half of the wait for it, and at most this long. */
     private static final long MAX_STOP_DELAY = Duration.ofSeconds(5).toNanos();
 
@@ -102,21 +99,19 @@ final class Shutdown {
         interrupted = Thread.interrupted();
         try {
             client.limiter().wakeAll();
-            long stopAt = time.nanoTime() + Math.min((config.closeTimeout() - releaseTime()) / 2, MAX_STOP_DELAY);
+            long stopAt = time.nanoTime() + Math.min(config.closeTimeout() / 2, MAX_STOP_DELAY);
             client.table().openLocks().forEach(lock -> lock.askToStopAt(stopAt));
             awaitHolders(HeldLock::protectsAnotherThread, timeoutAt);
             if (!Deadlines.hasPassed(time, timeoutAt)) {
                 // Loss listeners need time to stop their work, so they are called before the wait for plain leases.
                 endAndFree(lock -> !lock.isUsedByAnotherThread());
                 reportAt = stopAt + REPORT_DELAY;
-                awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt - releaseTime());
+                awaitHolders(HeldLock::isUsedByAnotherThread, timeoutAt);
             }
             if (hasLastSteps()) {
                 // The extension keeps the JVM alive for every holder, so no lease may end before it.
                 releaser.setCloseDeadline(timeoutAt + maxExtension + GRACE);
                 awaitHolders(this::isInLastStep, timeoutAt + maxExtension);
-                deadline = Deadlines.later(
-                        deadline, Deadlines.earlier(time.nanoTime() + releaseTime(), timeoutAt + maxExtension));
             }
             endAndFree(lock -> true);
             awaitWhile(() -> releaser.keepsMinimumHold(timeoutAt - GRACE), timeoutAt - GRACE);
@@ -146,11 +141,6 @@ final class Shutdown {
     /** A step that {@code isHeld()} has allowed during closing gets as much time as one that began just before it. */
     private boolean isInLastStep(HeldLock lock) {
         return lock.beganStepWithin(config.closeTimeout()) && lock.isUsedByAnotherThread();
-    }
-
-    /** Returns the part of the close timeout that is kept for releasing the open locks, in nanoseconds. */
-    private long releaseTime() {
-        return Math.min(client.table().openLocks().size() * TIME_PER_RELEASE, config.closeTimeout() / 2);
     }
 
     /** The JVM halts when its hooks have returned. A body must not wait, because the first call waits for it. */

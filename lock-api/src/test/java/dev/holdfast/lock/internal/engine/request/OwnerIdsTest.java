@@ -6,21 +6,22 @@ import java.util.Base64;
 import org.junit.jupiter.api.Test;
 
 class OwnerIdsTest {
-    /** Containers can share a host name, process ID and start time, and an owner ID must be unguessable. */
+    /** Copies of a snapshot share all state, and an owner ID must be unguessable. */
     @Test
-    void everyBitOfTheClientIdIsRandom() {
-        int clients = 1000;
+    void everyAcquisitionHasNewRandomBits() {
+        OwnerIds ids = new OwnerIds();
+        int count = 1000;
         int[] set = new int[128];
-        for (int i = 0; i < clients; i++) {
-            byte[] bytes = Base64.getUrlDecoder()
-                    .decode(new OwnerIds().ownerId(1, "", false).replace(".1", ""));
+        for (int i = 0; i < count; i++) {
+            byte[] bytes =
+                    Base64.getUrlDecoder().decode(ids.ownerId(1, "", false).replace(".1", ""));
             assertThat(bytes).hasSize(16);
             for (int bit = 0; bit < set.length; bit++) {
                 set[bit] += bytes[bit / 8] >> (bit % 8) & 1;
             }
         }
         for (int ones : set) {
-            assertThat(ones).isBetween(clients * 35 / 100, clients * 65 / 100);
+            assertThat(ones).isBetween(count * 35 / 100, count * 65 / 100);
         }
     }
 }

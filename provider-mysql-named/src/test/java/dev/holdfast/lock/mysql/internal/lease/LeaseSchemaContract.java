@@ -13,9 +13,7 @@ import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.TestServer;
-import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
-import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -227,22 +225,42 @@ abstract class LeaseSchemaContract extends LeaseTableFixture {
     }
 
     @Test
-    void clientWithNamedLocksWarnsOnceAboutTheTable() throws Exception {
-        try (LoggedWarnings log = new LoggedWarnings(LockClient.class);
-                Link link = Link.to(server::address)) {
-            Clients.open(server.options()).close();
-            open().close();
-            assertThat(log.messages()).noneMatch(message -> message.contains("holdfast_lease"));
-            try (LockClient named = Clients.open(TestServer.options(link.address()))) {
-                link.cut();
-                link.mend();
-                tokenOf(named, JOB);
-            }
-            assertThat(log.messages())
-                    .filteredOn(message -> message.contains("holdfast_lease"))
-                    .singleElement()
-                    .asString()
-                    .contains("lease-table=true");
+    void aClientThatStatesNoModeRefusesTheLeaseTablesSchema() throws Exception {
+        open().close();
+
+        assertThatThrownBy(() -> Clients.open(server.options()))
+                .isInstanceOf(LockConfigurationException.class)
+                .hasMessageContainingAll("holdfast_lease", "lease-table=true", "lease-table=false");
+        assertThat(server.query("SHOW TABLES LIKE 'holdfast_token'")).isEmpty();
+    }
+
+    @Test
+    void theTablesAreNotCreatedBesideThoseOfNamedLocks() throws Exception {
+        Clients.open(server.options()).close();
+
+        assertThatThrownBy(this::open)
+                .isInstanceOf(LockConfigurationException.class)
+                .hasMessageContainingAll("holdfast_token", "docs/migration.md");
+        assertThatThrownBy(() -> {
+                    try (LockClient lazy = open(server.options().option("create-table", "lazy"))) {
+                        tokenOf(lazy, JOB);
+                    }
+                })
+                .hasMessageContaining("holdfast_token");
+        assertThat(server.query("SHOW TABLES LIKE 'holdfast_lease%'")).isEmpty();
+    }
+
+    @Test
+    void clientsThatStateTheirModesShareASchemaDuringAMigration() throws Exception {
+        open().close();
+
+        try (LockClient named = Clients.open(server.options().option("lease-table", "false"));
+                LockClient table = open()) {
+            named.run(
+                    JOB,
+                    old -> table.run(
+                            JOB,
+                            next -> assertThat(old.isHeld() && next.isHeld()).isTrue()));
         }
     }
 }

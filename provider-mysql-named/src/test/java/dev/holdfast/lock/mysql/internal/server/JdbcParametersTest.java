@@ -47,7 +47,7 @@ class JdbcParametersTest {
 
     @ParameterizedTest
     @CsvSource({
-        "mysql, sessions=1, DISABLED",
+        "mysql, sessions=1, PREFERRED",
         "mysql, useSSL=true, REQUIRED",
         "jdbc:mysql, characterEncoding=utf8, PREFERRED",
         "jdbc:mysql, verifyServerCertificate=false, PREFERRED",
@@ -58,8 +58,8 @@ class JdbcParametersTest {
         "jdbc:mysql, useSSL=true&verifyServerCertificate=true, VERIFY_CA",
         "jdbc:mysql, useSSL=false&sslMode=VERIFY_IDENTITY, VERIFY_IDENTITY",
         "jdbc:mysql, sslMode=REQUIRED&tls=true, VERIFY_IDENTITY",
-        "jdbc:mariadb, sessions=1, DISABLED",
-        "jdbc:mariadb, sslMode=allow, PREFERRED",
+        "jdbc:mariadb, sessions=1, PREFERRED",
+        "jdbc:mariadb, sslMode=allow, VERIFY_IDENTITY",
         "jdbc:mariadb, deferCertificateValidation=true&sslMode=trust, REQUIRED",
         "jdbc:mariadb, useSsl=true, VERIFY_IDENTITY",
         "jdbc:mariadb, useSsl=true&trustServerCertificate=true, REQUIRED",

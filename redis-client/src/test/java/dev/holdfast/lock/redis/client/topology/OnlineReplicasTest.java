@@ -43,4 +43,12 @@ class OnlineReplicasTest {
         assertThat(isAwaited(1200, 50, 40)).isTrue();
         assertThat(isAwaited(2300, 70, 60)).isTrue();
     }
+
+    @Test
+    void redisEnterprisesReplicaIsVisibleButAToolIsNot() {
+        assertThat(OnlineReplicas.areListedIn(Map.of("slave0", "ip=0.0.0.0,port=0,state=online,offset=0,lag=0")))
+                .isTrue();
+        assertThat(OnlineReplicas.areListedIn(Map.of("slave0", "ip=10.0.0.0,port=0,state=online,offset=0,lag=0")))
+                .isFalse();
+    }
 }
