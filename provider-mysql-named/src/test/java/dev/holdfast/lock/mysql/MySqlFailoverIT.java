@@ -160,7 +160,7 @@ class MySqlFailoverIT {
             DataSource proxy = Intercepted.routing(
                     "SHOW (REPLICAS|GLOBAL VARIABLES.*)|" + Intercepted.PLAIN_SELECT, replica, first.dataSource());
             assertThatThrownBy(() -> open(proxy, "lease-table", leaseTable).close())
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("a proxy must send every statement to the primary");
         }
     }

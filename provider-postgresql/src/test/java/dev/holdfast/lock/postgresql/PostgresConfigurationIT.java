@@ -11,6 +11,7 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.spi.AcquireResult;
@@ -215,7 +216,7 @@ class PostgresConfigurationIT extends SchemaPerTest {
         LockClient alone = client(options);
         assertThat(alone.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);
         assertThatThrownBy(() -> alone.tryAcquire(NOW))
-                .isInstanceOf(LockRefusedException.class)
+                .isInstanceOf(LockUnavailableException.class)
                 .hasMessageContaining("synchronous_standby_names is empty");
         imitateAurora();
         LockClient onAurora = client(options.option("require", "correctness"));

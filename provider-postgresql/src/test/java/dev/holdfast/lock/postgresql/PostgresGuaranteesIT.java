@@ -7,8 +7,8 @@ import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.tck.FaultCheck;
@@ -62,7 +62,7 @@ class PostgresGuaranteesIT {
         try (TestServer primary = TestServer.start();
                 TestServer standby = primary.startStandby()) {
             assertThatThrownBy(() -> TestServer.open(standby.options()))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("is a standby");
             assertLowered(primary.options(), "a standby is connected");
 

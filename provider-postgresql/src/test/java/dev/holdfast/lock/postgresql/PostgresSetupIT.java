@@ -75,7 +75,7 @@ class PostgresSetupIT extends SchemaPerTest {
         assertThatThrownBy(() -> client(server.options().option("schema", "absent")))
                 .hasMessageContaining("schema absent does not exist");
         assertThatThrownBy(() -> client(server.options().option("schema", "public?password=s3cret")))
-                .hasMessageContaining("schema public?password=*** does not exist")
+                .hasMessageContaining("write &password=")
                 .hasMessageNotContaining("s3cret");
     }
 

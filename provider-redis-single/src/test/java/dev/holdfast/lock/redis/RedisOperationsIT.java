@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.Inspection;
@@ -121,7 +121,7 @@ class RedisOperationsIT {
             ownAdmin.replicaof("127.0.0.1", 1);
             CompletableFuture<Lease> waiting = Background.start(() -> client.acquire(LockRequest.of("y")));
             assertThatThrownBy(() -> client.acquire(X.waitUpTo(Duration.ofSeconds(1))))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("READONLY");
             ownAdmin.replicaofNoOne();
             assertThat(soon(waiting).isHeld()).isTrue();

@@ -102,6 +102,13 @@ abstract class TopologyChange implements Injection {
         public void prepare() {
             // The TCK opens the holder's client first.
             harness.onNextRoute(holder::add);
+            // A client that waits gets no grant until the stopped replica counts as offline.
+            harness.setWaitReplicas("0");
+        }
+
+        @Override
+        public void close() {
+            harness.setWaitReplicas("visible");
         }
 
         @Override

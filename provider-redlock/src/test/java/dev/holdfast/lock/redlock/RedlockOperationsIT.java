@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.support.NameHashing;
 import dev.holdfast.lock.testing.Background;
@@ -126,7 +126,7 @@ class RedlockOperationsIT extends SharedNodes {
             List.of(0, 1).forEach(node -> own.admin(node, admin -> admin.replicaof("127.0.0.1", 1)));
             CompletableFuture<Lease> waiting = Background.start(() -> client.acquire(LockRequest.of("y")));
             assertThatThrownBy(() -> client.acquire(X.waitUpTo(Duration.ofSeconds(1))))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("replica");
             List.of(0, 1).forEach(node -> own.admin(node, Jedis::replicaofNoOne));
             assertThat(waiting.get(20, TimeUnit.SECONDS).name()).isEqualTo("y");

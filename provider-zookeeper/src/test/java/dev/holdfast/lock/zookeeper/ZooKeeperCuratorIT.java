@@ -7,7 +7,6 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.spi.AcquireResult;
@@ -267,7 +266,7 @@ class ZooKeeperCuratorIT extends SingleServerFixture {
             assertThat(refusals).hasValueLessThan(0);
             refusals.set(Integer.MAX_VALUE);
             assertThatThrownBy(() -> client.acquire(LockRequest.of(name()).waitUpTo(Duration.ofMillis(300))))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("read-only");
         }
     }

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.tck.nodes.Link;
@@ -77,7 +76,7 @@ class ZooKeeperLivenessIT extends SingleServerFixture {
                     Background.start(() -> client.acquire(request("a").waitForever()));
             assertThat(Wait.untilFailureContains(
                             "quota", () -> client.acquire(request("b").waitUpTo(Duration.ofMillis(500)))))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("quota");
             assertThat(waiting).isNotDone();
             try (LockClient operator = open(uri)) {

@@ -493,9 +493,9 @@ public final class AcquireOperation extends Repairable implements Operation {
 
     private LockException translate(BackendException failure) {
         return EngineErrors.translate(
-                failure.kind() == BackendException.Kind.REFUSED
-                        ? "The request for lock " + Names.quoted(attempt.name()) + " was refused"
-                        : cannotAcquire(),
+                failure.isOutage()
+                        ? cannotAcquire()
+                        : "The request for lock " + Names.quoted(attempt.name()) + " was refused",
                 failure,
                 context.config().password());
     }

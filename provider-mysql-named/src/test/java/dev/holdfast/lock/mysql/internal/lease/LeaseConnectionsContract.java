@@ -8,7 +8,6 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.LockUnavailableException;
@@ -93,7 +92,7 @@ abstract class LeaseConnectionsContract extends LeaseTableFixture {
                     .isInstanceOf(LockConfigurationException.class)
                     .hasMessageContaining("read-only");
             assertThatThrownBy(() -> rival.tryAcquire(LockRequest.of("other")))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContainingAll("read-only", "connect to the primary");
             assertThatThrownBy(() -> holder.revoke("job", lease.id())).hasMessageContaining("read-only");
             server.run("SET GLOBAL read_only = OFF");

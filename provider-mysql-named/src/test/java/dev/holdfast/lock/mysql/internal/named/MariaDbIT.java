@@ -10,9 +10,9 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.mysql.Clients;
@@ -207,7 +207,7 @@ class MariaDbIT {
             assertThat(safety(SERVER.options().user("least"))).isEqualTo(Safety.EFFICIENCY);
             SERVER.run("SET GLOBAL read_only=ON");
             assertThatThrownBy(() -> client.tryAcquire(request("read-only").waitUpTo(Duration.ZERO)))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("read-only");
         } finally {
             SERVER.run("SET GLOBAL read_only=OFF, innodb_flush_log_at_trx_commit=1");

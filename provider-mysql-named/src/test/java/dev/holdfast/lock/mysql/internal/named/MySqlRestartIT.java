@@ -10,6 +10,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockRefusedException;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
@@ -62,7 +63,7 @@ class MySqlRestartIT {
                     .isInstanceOf(LockConfigurationException.class)
                     .hasMessageContaining("read-only");
             assertThatThrownBy(() -> openedBefore.acquire(request("reader").waitUpTo(Duration.ofSeconds(2))))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("read-only");
         }
     }

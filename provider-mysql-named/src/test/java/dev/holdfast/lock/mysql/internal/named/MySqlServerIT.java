@@ -12,6 +12,7 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Require;
 import dev.holdfast.lock.Safety;
@@ -165,7 +166,7 @@ class MySqlServerIT {
             // Another client may hold the lock on the new primary.
             assertThat(held.release()).isEqualTo(ReleaseOutcome.NOT_HELD);
             assertThatThrownBy(() -> a.acquire(request("demoted").waitUpTo(Duration.ofMillis(500))))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("primary");
             assertThat(SERVER.isFree("demoted")).isTrue();
             SERVER.run("SET GLOBAL super_read_only=OFF", "SET GLOBAL read_only=OFF");

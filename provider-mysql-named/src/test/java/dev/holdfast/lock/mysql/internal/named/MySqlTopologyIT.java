@@ -12,8 +12,8 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.tck.nodes.Link;
@@ -81,7 +81,7 @@ class MySqlTopologyIT {
 
                 Wait.until("the periodic probe ends the lease", () -> !held.isHeld());
                 assertThatThrownBy(() -> openedBefore.tryAcquire(request("next").waitUpTo(Duration.ZERO)))
-                        .isInstanceOf(LockRefusedException.class)
+                        .isInstanceOf(LockUnavailableException.class)
                         .hasMessageContaining("writable replica");
             }
 
