@@ -77,6 +77,13 @@ final class RedisLockStore {
         return releaseOutcome(layout.release.run(connector, releaseCall(owner), deadline));
     }
 
+    /** Like {@link #release(Owner, long)}, for an operator, who can name a key that is no lock. */
+    ReleaseOutcome revoke(Owner owner, long deadline) throws BackendException, InterruptedException {
+        lossCheck.forget(owner.id());
+        Call call = new Call(owner, List.of(layout.releaseChannel(owner.key()), sharded(), "revoke"));
+        return releaseOutcome(layout.release.run(connector, call, deadline));
+    }
+
     private static ReleaseOutcome releaseOutcome(Reply reply) throws BackendException {
         return RedisReplies.integer(reply) == 1 ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
     }

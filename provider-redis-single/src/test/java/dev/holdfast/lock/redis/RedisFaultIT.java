@@ -1,6 +1,8 @@
 package dev.holdfast.lock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.holdfast.lock.LockOptions;
@@ -381,7 +383,8 @@ class RedisFaultIT {
             assertThat(e.kind()).isNotEqualTo(Kind.REFUSED);
             own.start();
             assertThat(hold.check(Wait.inMillis(2000))).isInstanceOf(HoldState.Lost.class);
-            granted(backend, TestAttempt.of("y"));
+            assertThatThrownBy(() -> granted(backend, TestAttempt.of("y"))).hasMessageContaining("has just restarted");
+            Wait.until("the pause ends", () -> catchThrowable(() -> granted(backend, TestAttempt.of("y"))) == null);
         }
     }
 }

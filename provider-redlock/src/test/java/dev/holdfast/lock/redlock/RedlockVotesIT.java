@@ -220,7 +220,7 @@ class RedlockVotesIT extends SharedNodes {
                 : List.of(key, queue).subList(0, script.keyCount());
         // The last arguments say that the caller does not wait.
         List<String> all =
-                Stream.concat(Stream.of(arguments), Stream.of("", "0", "0")).toList();
+                Stream.concat(Stream.of(arguments), Stream.of("", "0", "0", "")).toList();
         return TaggedScripts.run(
                 all,
                 tagged -> servers.admin(

@@ -123,8 +123,8 @@ final class Mutants {
                 Mutant.of(
                         "reuses one owner ID",
                         "internal/engine/request/OwnerIds.java",
-                        "Long.toString(serialNumber, Character.MAX_RADIX);",
-                        "1;",
+                        "randomPart() + (shared ? \".R\" : \".\") + Long.toString(serialNumber, Character.MAX_RADIX);",
+                        "String.format(\"%022d\", hashCode()) + (shared ? \".R\" : \".\") + 1;",
                         "was used before",
                         "O8_everyAcquisitionHasItsOwnId",
                         "M3_differentNamesAreDifferentLocks",
@@ -318,8 +318,8 @@ final class Mutants {
                 Mutant.of(
                         "releases nothing on close",
                         "internal/engine/Shutdown.java",
-                        "locks.addAll(releaser.endDeferrals());",
-                        "locks = new ArrayList<>(releaser.endDeferrals());",
+                        "releaser.dueAtClose(locks)",
+                        "releaser.dueAtClose(List.of())",
                         "but the result was busy",
                         "C2_closingReleasesWhatIsHeld",
                         "S8_listenersHearEachStoryInOrderAndItsEndOnce",

@@ -125,7 +125,7 @@ final class SharedDefects {
                         "lets a reader use its own client's queue entry",
                         TABLE,
                         RESPECTS_QUEUE,
-                        "if (admits(owner) && (!queues.containsKey(name) || queues.get(name).element().owner.id().startsWith(owner.id().substring(0, 22)))) {",
+                        "if (admits(owner) && (!queues.containsKey(name) || queues.get(name).element().link == link)) {",
                         "holding back B's readers",
                         "H4_waitingWriterHoldsNewReadersBack"),
                 Mutant.of(
