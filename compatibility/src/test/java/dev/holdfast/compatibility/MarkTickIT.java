@@ -62,9 +62,10 @@ class MarkTickIT {
     @Test
     void onlyMySqlsNamedLocksNeedAConnection() throws Exception {
         try (Servers servers = Servers.start("mysql");
-                LockClient named = LockProviders.open(servers.uri());
                 LockClient table =
-                        LockProviders.open(servers.with("?lease-table=true").uri())) {
+                        LockProviders.open(servers.with("?lease-table=true").uri());
+                LockClient named =
+                        LockProviders.open(servers.with("?lease-table=false").uri())) {
             assertThat(named.declared().hold()).isEqualTo(HoldModel.CONNECTION);
             assertThat(table.declared().hold()).isEqualTo(HoldModel.LEASE);
         }

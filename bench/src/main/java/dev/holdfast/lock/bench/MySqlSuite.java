@@ -3,6 +3,7 @@ package dev.holdfast.lock.bench;
 import com.mysql.cj.jdbc.MysqlDataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.tck.nodes.Node;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -18,10 +19,11 @@ import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 
 /** Compares Holdfast with a minimal token lock, bare named locks, Spring Integration and ShedLock on one MySQL server. */
 final class MySqlSuite implements Suite {
-    private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of());
+    private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of("lease-table", "false"));
     private static final Peer LEASE_TABLE =
             Peer.holdfast("Holdfast, `lease-table=true`", Map.of("lease-table", "true"));
-    private static final Peer WITHOUT_TOKENS = Peer.holdfast("Holdfast, `fencing=none`", Map.of("fencing", "none"));
+    private static final Peer WITHOUT_TOKENS =
+            Peer.holdfast("Holdfast, `fencing=none`", Map.of("lease-table", "false", "fencing", "none"));
 
     private static final Peer GET_LOCK = new Peer(
             "bare `GET_LOCK`",
@@ -111,6 +113,9 @@ final class MySqlSuite implements Suite {
     /** Creates the tables that the other libraries need. */
     @Override
     public ServerStats prepare(LockOptions servers) throws SQLException {
+        // Both modes share the schema, and a lease client would not create its tables after the first named lock.
+        LockProviders.open(servers.toBuilder().option("lease-table", "true").build())
+                .close();
         Connection admin = source(servers).getConnection();
         try (Statement statement = admin.createStatement()) {
             statement.execute("CREATE TABLE IF NOT EXISTS INT_LOCK (LOCK_KEY CHAR(36) NOT NULL, REGION VARCHAR(100)"

@@ -59,7 +59,9 @@ class MigrationIT {
 
     @Test
     void eachTickRunsOnceDuringAMoveFromNamedLocks() {
-        deployTwice(() -> holdfast(MySql.namedLocks(server.address())));
+        // The first steps of the migration.
+        var unused = leaseTable();
+        deployTwice(() -> holdfast(MySql.namedLocks(server.address()) + "?lease-table=false"));
     }
 
     @Test

@@ -6,6 +6,7 @@ import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.Lookout;
 import dev.holdfast.lock.spi.TimeSource;
+import dev.holdfast.lock.spi.support.Deadlines;
 import io.etcd.jetcd.cluster.Member;
 import io.etcd.jetcd.cluster.MemberListResponse;
 import io.etcd.jetcd.maintenance.StatusResponse;
@@ -124,8 +125,26 @@ final class EtcdProbe {
         lookout.close();
     }
 
-    /** Fails now, rather than at the first acquire, if the user lacks permission. Returns the raft term. */
+    /**
+     * Fails now, rather than at the first acquire, if the user lacks permission. Returns the raft term. Waits for a login
+     * that a member is working on, because another attempt to open would only send that member a further one.
+     */
     private long checkPermission(EtcdNames names) throws BackendException, InterruptedException {
+        long limit = time.nanoTime() + MemberChannel.LOGIN_TIMEOUT;
+        while (true) {
+            try {
+                return requestPermission(names);
+            } catch (BackendException e) {
+                if (!e.isTransient()
+                        || Deadlines.hasPassed(time, limit)
+                        || !requests.members().current().isLoggingIn()) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private long requestPermission(EtcdNames names) throws BackendException, InterruptedException {
         return requests.call(
                         "the permission check",
                         newDeadline(),

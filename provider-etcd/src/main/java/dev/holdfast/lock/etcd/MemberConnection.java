@@ -33,6 +33,10 @@ record MemberConnection(MemberClient client, @Nullable MemberChannel channel, Tr
         return failure.connectionBroken() && !overloaded;
     }
 
+    boolean isLoggingIn() {
+        return channel != null && channel.isLoggingIn();
+    }
+
     void close() {
         try {
             client.jetcd().close();

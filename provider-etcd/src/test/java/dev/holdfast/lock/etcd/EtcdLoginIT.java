@@ -46,10 +46,14 @@ class EtcdLoginIT {
                 Link link = Link.to(server.node()::address);
                 Clients clients = new Clients()) {
             requireLogin(server);
-            LockClient client = clients.open(login(link.address())
-                    .option("operation-timeout", "400ms")
-                    .option("connect", "lazy")
-                    .build());
+            LockClient client = clients.open(
+                    login(link.address()).option("operation-timeout", "400ms").build());
+
+            // A request that times out makes the client replace its connection, and log in again.
+            link.hold();
+            assertThatThrownBy(() -> client.acquire(X.waitUpTo(Duration.ofSeconds(2))))
+                    .isInstanceOf(LockUnavailableException.class);
+            link.mend();
 
             assertThat(client.tryRun(X, lease -> {})).isTrue();
         }

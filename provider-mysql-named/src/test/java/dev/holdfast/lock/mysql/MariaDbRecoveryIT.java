@@ -27,6 +27,7 @@ class MariaDbRecoveryIT {
 
     @BeforeAll
     static void createUser() throws Exception {
+        SERVER.createLeaseTables();
         SERVER.run("CREATE USER locks IDENTIFIED BY '" + TestServer.PASSWORD + "'", "GRANT ALL ON app.* TO locks");
     }
 

@@ -123,6 +123,7 @@ class MySqlFailoverIT {
                 "GRANT ALL ON app.* TO least",
                 "GRANT REPLICATION CLIENT ON *.* TO least",
                 "GRANT SELECT ON performance_schema.* TO least");
+        first.createLeaseTables();
         MysqlDataSource direct = first.dataSource();
         direct.setUser("least");
         try (Connection replica = second.admin()) {
@@ -260,7 +261,7 @@ class MySqlFailoverIT {
             second.run("STOP REPLICA IO_THREAD");
             first.run("SET GLOBAL rpl_semi_sync_source_timeout=50");
             assertThatThrownBy(() -> client.acquire(once))
-                    .isInstanceOf(LockRefusedException.class)
+                    .isInstanceOf(LockUnavailableException.class)
                     .hasMessageContaining("acknowledged");
             assertThat(first.isFree(once.name())).isTrue();
             assertThat(client.guarantees().safety()).isEqualTo(Safety.EFFICIENCY);

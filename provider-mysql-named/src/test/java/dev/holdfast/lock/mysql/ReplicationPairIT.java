@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.testing.LoggedWarnings;
@@ -53,7 +53,8 @@ class ReplicationPairIT {
                     LockRequest next = LockRequest.of("next").waitUpTo(Duration.ZERO);
                     Wait.until(
                             "the periodic probe refuses the primary",
-                            () -> catchThrowable(() -> warned.acquire(next).close()) instanceof LockRefusedException);
+                            () -> catchThrowable(() -> warned.acquire(next).close())
+                                    instanceof LockUnavailableException);
                     Wait.until("the warned client loses its lease", () -> !lost.isHeld());
                     Wait.pass(LEASE);
                     assertThat(kept.release()).isEqualTo(ReleaseOutcome.RELEASED);

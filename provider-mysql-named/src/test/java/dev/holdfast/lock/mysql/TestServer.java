@@ -130,6 +130,12 @@ public final class TestServer implements AutoCloseable {
         return server;
     }
 
+    /** Lets clients of both modes use the schema, if they state their mode. Discards the counters of named locks. */
+    public void createLeaseTables() throws SQLException {
+        run("DROP TABLE IF EXISTS holdfast_token");
+        Clients.open(options().option("lease-table", "true")).close();
+    }
+
     /** Starts the counters again at this value, as if they had never followed the clock. */
     public void resetCounters(long value) throws SQLException {
         run(NamedLayout.CREATE_TABLE, NamedLayout.INSERT_ROWS, "UPDATE holdfast_token SET token=" + value);

@@ -101,15 +101,16 @@ final class ApplicationSource implements ConnectionSource {
     public void giveBack(Connection connection, boolean broken) {
         try {
             if (broken) {
-                PooledConnections.markBroken(connection);
+
                 ConnectionSource.abort(connection);
             }
             // On a broken connection this call fails, which makes a pool evict the connection.
             connection.setAutoCommit(!manualCommit.remove(connection));
         } catch (SQLException e) {
-            PooledConnections.markBroken(connection);
+
             ConnectionSource.abort(connection);
         } finally {
+            PooledConnections.discardIfClosed(connection);
             ConnectionSource.closeQuietly(connection);
         }
     }

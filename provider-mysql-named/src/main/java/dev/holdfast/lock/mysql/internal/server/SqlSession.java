@@ -31,10 +31,6 @@ public interface SqlSession {
         try {
             // c3p0 and Agroal never take back a connection whose wrapper was aborted.
             Connection driver = DriverObjects.unwrap(connection);
-            // Agroal unwraps a connection only while it is borrowed.
-            if (!driver.equals(connection)) {
-                PooledConnections.markBroken(connection);
-            }
             // Druid unwraps a closed wrapper too, although another borrower may have the connection by then.
             if (!connection.isClosed()) {
                 driver.abort(Runnable::run);
@@ -51,6 +47,7 @@ public interface SqlSession {
 
     private static void closeAborted(Connection connection) {
         try {
+            PooledConnections.discardIfClosed(connection);
             connection.close();
         } catch (SQLException e) {
             // A pool may reject an aborted connection.

@@ -35,6 +35,7 @@ class LeaseTableIT {
     @Test
     void tablesAreCheckedOnThePrimary() throws Exception {
         TestServer primary = TestServer.shared();
+        primary.run("DROP TABLE IF EXISTS holdfast_token");
         try (Connection replica = TestServer.second().admin();
                 LockClient client = LeaseTableFixture.open(Intercepted.readsFrom(replica, primary.dataSource()))) {
             assertThat(LeaseTableFixture.tokenOf(client, LeaseTableFixture.JOB)).isPositive();
