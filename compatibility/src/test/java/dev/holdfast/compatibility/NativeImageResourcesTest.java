@@ -67,21 +67,23 @@ class NativeImageResourcesTest {
                     "tls",
                     "user"),
             "DataSourceSettings",
-            List.of("currentSchema", "fencing", "options", "required", "sslMode", "tls", "useSsl", "user"),
+            List.of("currentSchema", "fencing", "options", "sslMode", "user"),
             "ImmediateCacheWrites",
             List.of("clear", "evict", "evictIfPresent", "invalidate", "put", "retrieve"));
 
     /** These classes are not on the class path, so their getters are listed here. */
-    private static final Map<String, List<String>> ABSENT_CLASSES = Map.of(
-            "com.baomidou.dynamic.datasource.annotation.DSTransactional", List.of("propagation"),
-            "com.baomidou.dynamic.datasource.tx.TransactionContext", List.of("getXID"),
-            "com.mchange.v2.c3p0.ComboPooledDataSource", List.of("getProperties"),
-            "io.micronaut.data.connection.jdbc.advice.DelegatingDataSource", List.of("getTargetDataSource"),
-            "oracle.ucp.jdbc.PoolDataSourceImpl", List.of("getConnectionProperties"),
-            "org.hibernate.event.spi.AbstractEvent", List.of("getSession"),
-            "org.mariadb.jdbc.Connection", List.of("getContext"),
-            "org.mariadb.jdbc.client.Context", List.of("getServerStatus"),
-            "org.vibur.dbcp.ViburDBCPDataSource", List.of("getDriverProperties"));
+    private static final Map<String, List<String>> ABSENT_CLASSES = Map.ofEntries(
+            Map.entry("com.baomidou.dynamic.datasource.annotation.DSTransactional", List.of("propagation")),
+            Map.entry("com.baomidou.dynamic.datasource.tx.TransactionContext", List.of("getXID")),
+            Map.entry("com.mchange.v2.c3p0.ComboPooledDataSource", List.of("getProperties")),
+            Map.entry("io.agroal.pool.ConnectionHandler", List.of("rawConnection", "setFlushOnly")),
+            Map.entry("io.agroal.pool.wrapper.ConnectionWrapper", List.of("getHandler")),
+            Map.entry("io.micronaut.data.connection.jdbc.advice.DelegatingDataSource", List.of("getTargetDataSource")),
+            Map.entry("oracle.ucp.jdbc.PoolDataSourceImpl", List.of("getConnectionProperties")),
+            Map.entry("org.hibernate.event.spi.AbstractEvent", List.of("getSession")),
+            Map.entry("org.mariadb.jdbc.Connection", List.of("getContext")),
+            Map.entry("org.mariadb.jdbc.client.Context", List.of("getServerStatus")),
+            Map.entry("org.vibur.dbcp.ViburDBCPDataSource", List.of("getDriverProperties")));
 
     private static final Map<String, List<Source>> SOURCES = new HashMap<>();
 

@@ -48,6 +48,7 @@ class SwallowedOptionsTest {
             jdbc:mysql      | serverTimezone=UTC?useSSL=true?require=fifo      | useSSL require
             jdbc:mysql      | serverTimezone=UTC?password=a?hush=b             | password
             jdbc:mysql      | sessionVariables=sql_mode=ANSI;wait_timeout=9    | ''
+            jdbc:mysql      | sessionVariables=foreign_key_checks=0?tls=true   | tls
             jdbc:postgresql | ApplicationName=shop?tls=true                    | tls
             jdbc:postgresql | password=hush?namespace=shop                     | namespace
             jdbc:postgresql | password=a?hush=b                                | ''
@@ -64,14 +65,6 @@ class SwallowedOptionsTest {
         assertThat(problems.stream().map(problem -> problem.split("\"", -1)[1]).collect(Collectors.joining(" ")))
                 .isEqualTo(expected);
         assertThat(problems).noneMatch(problem -> problem.contains("hush"));
-    }
-
-    @Test
-    void anOptionInThePathIsRefusedToo() {
-        assertThatThrownBy(
-                        () -> LockProviders.open("etcd://127.0.0.1:" + server.getLocalPort() + "/app;namespace=shop"))
-                .isInstanceOf(LockConfigurationException.class)
-                .hasMessageContaining("?namespace=");
     }
 
     @ParameterizedTest

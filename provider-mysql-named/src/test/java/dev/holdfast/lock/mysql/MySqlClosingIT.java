@@ -2,6 +2,7 @@ package dev.holdfast.lock.mysql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
@@ -59,6 +60,17 @@ class MySqlClosingIT {
             } finally {
                 source.close();
             }
+        }
+    }
+
+    @Test
+    void aHolderLearnsOfItsSessionsEndLongBeforeItsRenewal() throws Exception {
+        try (LockClient client = Clients.open()) {
+            Lease held = client.acquire(LockRequest.of("watched").lease(Duration.ofHours(1)));
+
+            TestServer.shared().killHolder(held.name());
+
+            Wait.until("the holder is told", () -> !held.isHeld());
         }
     }
 }

@@ -101,18 +101,20 @@ final class ApplicationSource implements ConnectionSource {
     public void giveBack(Connection connection, boolean broken) {
         try {
             if (broken) {
-
-                ConnectionSource.abort(connection);
+                discard(connection);
             }
             // On a broken connection this call fails, which makes a pool evict the connection.
             connection.setAutoCommit(!manualCommit.remove(connection));
         } catch (SQLException e) {
-
-            ConnectionSource.abort(connection);
+            discard(connection);
         } finally {
-            PooledConnections.discardIfClosed(connection);
             ConnectionSource.closeQuietly(connection);
         }
+    }
+
+    private static void discard(Connection connection) {
+        ConnectionSource.abort(connection);
+        PooledConnections.discardIfClosed(connection);
     }
 
     @Override

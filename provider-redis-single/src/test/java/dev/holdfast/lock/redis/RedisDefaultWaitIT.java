@@ -2,6 +2,7 @@ package dev.holdfast.lock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
@@ -93,6 +94,9 @@ class RedisDefaultWaitIT {
         assertThatThrownBy(() -> withoutWait.tryAcquire(X))
                 .isInstanceOf(LockRefusedException.class)
                 .hasMessageContaining("+wait +info");
+        Wait.until(
+                "a probe finds the replica",
+                () -> catchThrowable(() -> withoutInfo.tryRun(X, lease -> {})) instanceof LockRefusedException);
         for (String command : List.of("wait", "info")) {
             assertThatThrownBy(() -> clients.open(userWithout(command)))
                     .isInstanceOf(LockRefusedException.class)

@@ -331,10 +331,11 @@ class RedissonLayoutIT {
             admin.hset("order", Map.of("count", "1", "customer", "42"));
             admin.hset("settings", "mode", "dark");
             admin.hset("version", "v1.2:5", "1");
+            admin.hset("reports", client + ":2024-report", "1");
             admin.hset("negative", client + ":-57", "1");
             redisson.getReadWriteLock("write").writeLock().lock(1, TimeUnit.MINUTES);
 
-            for (String name : List.of("order", "settings", "version")) {
+            for (String name : List.of("order", "settings", "version", "reports")) {
                 assertThatThrownBy(() -> onJedis.revoke(name, holderOf(name)))
                         .isInstanceOf(LockRefusedException.class)
                         .hasMessageContaining("not a lock");

@@ -59,7 +59,16 @@ record OpenBackend(
                 backend,
                 guarantees,
                 new AcquireOperation.Context(
-                        config, backend, client, new OwnerIds(), tokens, grants, canceller, cleanup, releaser, gaps),
+                        config,
+                        backend,
+                        client,
+                        new OwnerIds(config.time()),
+                        tokens,
+                        grants,
+                        canceller,
+                        cleanup,
+                        releaser,
+                        gaps),
                 new LeaseConfirmer(config, renewer),
                 new Shutdown(config, backend, client, releaser, cleanup));
     }

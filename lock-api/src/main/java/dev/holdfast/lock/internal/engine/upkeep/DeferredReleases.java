@@ -207,7 +207,7 @@ final class DeferredReleases {
                         + " left of the minimum hold time (holdAtLeast) of lock "
                         + lock + ", but " + reason + ". "
                         + (keptByServer ? "The lock stays taken until its lease expires" : sessionOutcome)
-                        + ". The same applies to other such locks; raise close-timeout to that time");
+                        + ". The same applies to other such locks; keep the client open for that time to avoid this");
     }
 
     private void scheduleStep(HeldLock lock) {

@@ -41,6 +41,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
     private final TimeSource time;
     private final @Nullable MySqlCounter counter;
     private final MySqlRenewer renewer;
+    private final SessionWatch watch;
     private final MySqlReleaser releaser;
     private final NamePublisher namePublisher;
 
@@ -49,6 +50,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
         this.time = context.time();
         this.counter = counter;
         this.renewer = renewer;
+        this.watch = new SessionWatch(context);
         this.releaser = new MySqlReleaser(context);
         this.namePublisher = new NamePublisher(context);
     }
@@ -186,6 +188,7 @@ final class MySqlGranter implements SessionBatcher.Operation<MySqlGranter.Claim,
         MySqlHold hold =
                 new MySqlHold(renewer, releaser, claim.attempt(), session, claim.namedLock(), token, confirmedAt);
         context.holds().add(hold);
+        watch.start();
         namePublisher.granted(session);
         return hold;
     }

@@ -2,6 +2,7 @@ package dev.holdfast.lock.mysql.internal.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
@@ -21,6 +22,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -261,6 +263,21 @@ abstract class LeaseSchemaContract extends LeaseTableFixture {
                     old -> table.run(
                             JOB,
                             next -> assertThat(old.isHeld() && next.isHeld()).isTrue()));
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void aRunningClientThatStatesNoModeStopsGrantingWhenTheTableAppears() throws Exception {
+        try (LockClient named = Clients.open(server.options());
+                Lease held = named.acquire(LockRequest.of("held"))) {
+            server.run("CREATE TABLE holdfast_lease (id INT PRIMARY KEY)");
+
+            Wait.until(
+                    "the client refuses",
+                    () -> catchThrowable(() -> tokenOf(named, JOB)) instanceof LockRefusedException);
+
+            assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
         }
     }
 }
