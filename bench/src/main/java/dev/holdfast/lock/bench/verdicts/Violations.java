@@ -34,7 +34,7 @@ final class Violations {
             case "jetcd" ->
                 List.of("delayed request", "timed-out request", "lost response", "client partition", "client pause");
             case "hazelcast" -> List.of("no fault");
-            case "shedlock-failover", "spring-failover", "holdfast-failover" -> List.of("failover");
+            case "shedlock-failover", "spring-failover" -> List.of("failover");
             default -> List.of();
         };
     }

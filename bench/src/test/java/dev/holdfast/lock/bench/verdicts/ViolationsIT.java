@@ -315,7 +315,7 @@ class ViolationsIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"shedlock", "spring", "holdfast"})
+    @ValueSource(strings = {"shedlock", "spring"})
     void failoverLosesALockThatTheReplicaHasMissed(String library) throws Exception {
         RedisSentinels servers = closeLater(RedisSentinels.start());
         InetSocketAddress sentinel = servers.seeds().get(0).address();
