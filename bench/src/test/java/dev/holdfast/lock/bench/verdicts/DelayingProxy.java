@@ -25,6 +25,7 @@ final class DelayingProxy implements AutoCloseable {
     private final CountDownLatch delivery = new CountDownLatch(1);
     private final CountDownLatch response = new CountDownLatch(1);
     private volatile boolean dropsResponse;
+    private volatile boolean silent;
     private volatile Socket delayedClient;
     private volatile Socket delayedServer;
 
@@ -65,7 +66,9 @@ final class DelayingProxy implements AutoCloseable {
                 to.getOutputStream().write(buffer, 0, length);
             }
         }
-        to.shutdownOutput();
+        if (!silent) {
+            to.shutdownOutput();
+        }
         return null;
     }
 
@@ -85,6 +88,16 @@ final class DelayingProxy implements AutoCloseable {
     /** Closes the client's side of the delayed connection. The request stays on its way. */
     void disconnectClient() throws IOException {
         delayedClient.close();
+    }
+
+    /** Closes the server's side of the delayed connection, without telling the client. */
+    void disconnectServer() throws IOException {
+        delayedServer.close();
+    }
+
+    /** Stops passing on the end of a connection, like a host that has lost power. */
+    void hideDisconnects() {
+        silent = true;
     }
 
     /** Forwards the delayed request, and waits for the server's response. */

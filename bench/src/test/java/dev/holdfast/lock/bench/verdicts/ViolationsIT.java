@@ -298,8 +298,12 @@ class ViolationsIT {
         assertThat(holder.tryLock(name, "holder", LONG)).isTrue();
         assertThat(open(subject, List.of(server.address())).tryLock(name, "early", LONG))
                 .isFalse();
+        // The holder checks its session each second, and would notice a reset that reaches it.
+        proxy.delay("SELECT TRUE");
+        proxy.awaitDelayedRequest();
+        proxy.hideDisconnects();
         switch (fault) {
-            case "connection reset" -> proxy.close();
+            case "connection reset" -> proxy.disconnectServer();
             case "server crash" -> {
                 server.kill();
                 server.restart();
