@@ -191,7 +191,10 @@ class RedisWaitingIT {
                 }
             }));
         }
-        Wait.until("some wait", () -> server.channels() > names / 2);
+        // On a busy machine, the first waits end before half of them have begun.
+        Wait.until(
+                "some wait",
+                () -> server.channels() > names / 2 || waits.get(names - 1).isDone());
         toInterrupt.forEach(Thread::interrupt);
         for (CompletableFuture<Boolean> wait : waits) {
             assertThat(soon(wait)).isFalse();
