@@ -299,7 +299,7 @@ class ViolationsIT {
         assertThat(open(subject, List.of(server.address())).tryLock(name, "early", LONG))
                 .isFalse();
         // The holder checks its session each second, and would notice a reset that reaches it.
-        proxy.delay("SELECT TRUE");
+        proxy.delay("");
         proxy.awaitDelayedRequest();
         proxy.hideDisconnects();
         switch (fault) {
