@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Thrown when the servers could not decide within the wait limit because they were unreachable, unresponsive, without
- * a quorum, or in a temporary state such as read-only mode or a full memory. Whether the lock is held is unknown. The call leaves nothing held or queued; a request that may still arrive
- * is undone in the background.
+ * a quorum, or in a temporary state such as read-only mode or a full memory. Whether the lock is held is unknown. The
+ * call leaves nothing held or queued; a request that may still arrive is undone in the background.
  */
 public final class LockUnavailableException extends LockException {
     private static final long serialVersionUID = 1L;

@@ -29,7 +29,8 @@ import java.util.function.Predicate;
 
 /**
  * Closes an engine within the close timeout (rule C2): ends waits, waits for running work, tells the remaining
- * holders, frees their locks, waits out the minimum hold times that need the client, completes futures, flushes listeners and disconnects.
+ * holders, frees their locks, waits out the minimum hold times that need the client, completes futures, flushes
+ * listeners and disconnects.
  */
 final class Shutdown {
     /** The time for telling holders and freeing locks after bodies have used up the close timeout. */
