@@ -229,7 +229,8 @@ class RealTimeIT {
         logger.addHandler(handler);
         try (LockClient client = LockProviders.open("memory://forgotten");
                 LockClient other = LockProviders.open("memory://forgotten")) {
-            assertThat(client.tryAcquire(X.lease(Duration.ofSeconds(6)))).isPresent();
+            assertThat(client.tryAcquireAsync(X.lease(Duration.ofSeconds(6))).join())
+                    .isPresent();
             CompletableFuture<Lease> next = new CompletableFuture<>();
             Thread waiter = new Thread(() -> {
                 try {
@@ -261,8 +262,9 @@ class RealTimeIT {
             assertThat(client.tryAcquire(LockRequest.of("fixed").fixedLease(Duration.ofHours(1))))
                     .isPresent();
             for (int round = 0; round < 2; round++) {
-                assertThat(client.tryAcquire(
-                                forgotten.lease(Duration.ofSeconds(1)).waitUpTo(Duration.ofSeconds(30))))
+                assertThat(client.tryAcquireAsync(
+                                        forgotten.lease(Duration.ofSeconds(1)).waitUpTo(Duration.ofSeconds(30)))
+                                .join())
                         .isPresent();
                 Optional<Lease> next = Optional.empty();
                 while (next.isEmpty()) {

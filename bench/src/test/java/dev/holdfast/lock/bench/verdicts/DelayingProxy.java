@@ -95,8 +95,9 @@ final class DelayingProxy implements AutoCloseable {
         delayedServer.close();
     }
 
-    /** Stops passing on the end of a connection, like a host that has lost power. */
-    void hideDisconnects() {
+    /** Stops passing on the end of a connection and accepting new ones, like a host that has lost power. */
+    void hideDisconnects() throws IOException {
+        listener.close();
         silent = true;
     }
 
