@@ -92,6 +92,8 @@ final class DelayingProxy implements AutoCloseable {
 
     /** Closes the server's side of the delayed connection, without telling the client. */
     void disconnectServer() throws IOException {
+        // The server answers the end of the stream with an error.
+        dropsResponse = true;
         delayedServer.close();
     }
 
