@@ -280,13 +280,16 @@ class RealTimeIT {
     }
 
     @Test
-    void closingDoesNotWaitForAnUnreachableFixedLease() throws Exception {
-        LockClient client = LockProviders.open("memory://debounce?close-timeout=5m");
+    void closingKeepsAnUnreachableFixedLeaseWhileItsThreadLives() throws Exception {
+        LockClient client = LockProviders.open("memory://debounce?close-timeout=300ms");
         WeakReference<Lease> dropped = new WeakReference<>(client.acquire(X.fixedLease(Duration.ofHours(1))));
         while (!dropped.refersTo(null)) {
             System.gc();
         }
         assertThat(CompletableFuture.runAsync(client::close)).succeedsWithin(Duration.ofSeconds(20));
+        try (LockClient other = LockProviders.open("memory://debounce")) {
+            assertThat(other.tryAcquire(X)).isEmpty();
+        }
     }
 
     @Test
