@@ -267,7 +267,7 @@ public final class TestServer implements AutoCloseable {
         if (id.equals("null")) {
             throw new IllegalStateException(name + " is not held");
         }
-        run("KILL " + id);
+        killIfPresent(id);
     }
 
     /** Kills a connection, unless it has ended. */
