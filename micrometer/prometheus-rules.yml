@@ -44,7 +44,7 @@ groups:
       # Set the threshold above your longest normal hold, in seconds.
       - alert: HoldfastLockHeldTooLong
         expr: |
-          holdfast_lock_held_longest_seconds{lock!="leader"} > 900
+          holdfast_lock_held_longest_seconds > 900
         labels:
           severity: warning
         annotations:

@@ -6,7 +6,7 @@ package dev.holdfast.lock;
  *
  * <p><b>Events.</b> For each acquire call that begins while the listener is registered, it receives {@link #contended} at
  * most once, and then either {@link #failed} or {@link #acquired}. After {@code acquired} come any number of {@link
- * #renewed} and {@link #renewalFailed} events, and finally exactly one {@link #lost} or {@link #released}. When two
+ * #renewed} and {@link #renewalFailed} events, {@link #elected} for a leader, and finally exactly one {@link #lost} or {@link #released}. When two
  * exclusive calls of one client get the same lock, the end of the first hold is delivered before the second grant. A reentrant
  * acquire produces no events, because it shares the outer hold. A grant that arrives after the client was closed is
  * reported as acquired and released.
@@ -28,6 +28,9 @@ public interface LockListener {
 
     /** Called when the lock is granted. */
     default void acquired(LockEvent event) {}
+
+    /** Called after {@link #acquired} if the lock is held for a term of an {@link Election}, which has no expected end. */
+    default void elected(LockEvent event) {}
 
     /** Called when an acquire call ends without a lease. */
     default void failed(LockEvent event, Failure why) {}

@@ -18,6 +18,7 @@ import java.util.Collections;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -37,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  * <tr><td>{@code holdfast.lock.hold}</td><td>timer</td><td>{@code end}: released, deferred, unknown, not_held,
  * lost</td><td>completed holds and their duration</td></tr>
  * <tr><td>{@code holdfast.lock.held}</td><td>gauge</td><td></td><td>locks currently held</td></tr>
- * <tr><td>{@code holdfast.lock.held.longest}</td><td>time gauge</td><td></td><td>age of the oldest current hold</td></tr>
+ * <tr><td>{@code holdfast.lock.held.longest}</td><td>time gauge</td><td></td><td>age of the oldest current hold, except
+ * the terms of elections</td></tr>
  * <tr><td>{@code holdfast.lock.waiting}</td><td>gauge</td><td></td><td>calls currently waiting</td></tr>
  * <tr><td>{@code holdfast.lock.renewals}</td><td>counter</td><td>{@code outcome}: confirmed, unanswered</td><td>lease
  * renewals</td></tr>
@@ -102,6 +104,8 @@ public final class LockMetrics implements MeterBinder {
 
     private static final class Gauges {
         final AtomicInteger waiting = new AtomicInteger();
+        final Set<Hold> held = ConcurrentHashMap.newKeySet();
+        /** Leaves out the terms of elections, whose age says nothing about their work. */
         final Map<Hold, Long> grantedAtNanos = new ConcurrentHashMap<>();
 
         double longestHoldNanos(long now) {
@@ -162,7 +166,7 @@ public final class LockMetrics implements MeterBinder {
             renewals.withTags(tags.and("outcome", "unanswered"));
             Gauges values = GAUGES.computeIfAbsent(registry, r -> new ConcurrentHashMap<>())
                     .computeIfAbsent(tags, key -> new Gauges());
-            Gauge.builder("holdfast.lock.held", values.grantedAtNanos, Map::size)
+            Gauge.builder("holdfast.lock.held", values.held, Set::size)
                     .description("Locks currently held")
                     .tags(tags)
                     .register(registry);
@@ -171,7 +175,7 @@ public final class LockMetrics implements MeterBinder {
                             values,
                             TimeUnit.NANOSECONDS,
                             each -> each.longestHoldNanos(now()))
-                    .description("Age of the oldest current hold")
+                    .description("Age of the oldest current hold, except the terms of elections")
                     .tags(tags)
                     .register(registry);
             Gauge.builder("holdfast.lock.waiting", values.waiting, AtomicInteger::get)
@@ -196,8 +200,16 @@ public final class LockMetrics implements MeterBinder {
 
         @Override
         public void acquired(LockEvent event) {
-            gauges(tags(event)).grantedAtNanos.put(new Hold(id, event.call()), now());
+            Gauges values = gauges(tags(event));
+            Hold begun = new Hold(id, event.call());
+            values.held.add(begun);
+            values.grantedAtNanos.put(begun, now());
             recordAcquire(event, "acquired");
+        }
+
+        @Override
+        public void elected(LockEvent event) {
+            gauges(tags(event)).grantedAtNanos.remove(new Hold(id, event.call()));
         }
 
         @Override
@@ -237,7 +249,9 @@ public final class LockMetrics implements MeterBinder {
 
         private void recordHold(LockEvent event, String end) {
             Tags all = tags(event);
-            gauges(all).grantedAtNanos.remove(new Hold(id, event.call()));
+            Hold ended = new Hold(id, event.call());
+            gauges(all).held.remove(ended);
+            gauges(all).grantedAtNanos.remove(ended);
             hold.withTags(all.and("end", end)).record(event.elapsed());
         }
     }

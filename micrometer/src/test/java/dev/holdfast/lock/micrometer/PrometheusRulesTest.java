@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.lock.Election;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
@@ -29,6 +30,7 @@ import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -36,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests {@code prometheus-rules.yml} against the scrapes of a client that goes through every alerting condition. */
 class PrometheusRulesTest {
     private static final Path RULES = Path.of("prometheus-rules.yml").toAbsolutePath();
-    private static final Pattern SELECTOR = Pattern.compile("(holdfast_\\w+)(?:\\{(\\w+)(=~|!=|=)\"([^\"]+)\"})?");
+    private static final Pattern SELECTOR = Pattern.compile("(holdfast_\\w+)(?:\\{(\\w+)(=~|=)\"([^\"]+)\"})?");
 
     private final VirtualTime time = new VirtualTime();
     private final MemoryServer.Link link = MemoryServer.durable(time).link();
@@ -55,10 +57,10 @@ class PrometheusRulesTest {
                 (grouped ? metrics.groupedBy(name -> name) : metrics).bindTo(registry);
                 Map<String, Double> bound = scrape();
 
-                Lease term = client.acquire(LockRequest.of("leader"));
+                Election election = client.elect(LockRequest.of("outbox"), lease -> time.sleep(Duration.ofDays(1)));
                 time.sleep(Duration.ofSeconds(1));
-                // Only a lock tag can exempt the leader.
-                clock.add(grouped ? Duration.ofHours(1) : Duration.ofMinutes(1));
+                Lease term = election.leadership().orElseThrow();
+                clock.add(Duration.ofHours(1));
                 Map<String, Double> healthy = scrape();
 
                 Lease slow = client.acquire(LockRequest.of("slow").maxHold(Duration.ofSeconds(1)));
@@ -87,6 +89,15 @@ class PrometheusRulesTest {
                 .collect(toMap(words -> words[0], words -> Double.valueOf(words[1])));
     }
 
+    @Test
+    void theTermOfALeaderCountsAsHeldButNotAsTheLongestHold() throws Exception {
+        Scrapes scrapes = scrapes(false);
+        assertThat(scrapes.healthy())
+                .containsEntry("holdfast_lock_held", 1.0)
+                .containsEntry("holdfast_lock_held_longest_seconds", 0.0);
+        assertThat(scrapes.failed()).containsEntry("holdfast_lock_held_longest_seconds", 3600.0);
+    }
+
     /** The series of a group cannot exist before the group's first call. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
@@ -101,7 +112,7 @@ class PrometheusRulesTest {
                     .filter(key -> key.replaceFirst("\\{.*", "").equals(selector.group(1)))
                     .toList();
             assertThat(series).as(selector.group()).isNotEmpty();
-            if (selector.group(2) != null && !selector.group(3).equals("!=")) {
+            if (selector.group(2) != null) {
                 for (String value : selector.group(4).split("\\|", -1)) {
                     assertThat(series)
                             .filteredOn(key -> key.contains(selector.group(2) + "=\"" + value + "\""))

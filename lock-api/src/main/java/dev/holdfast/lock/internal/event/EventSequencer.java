@@ -73,6 +73,11 @@ public final class EventSequencer {
         });
     }
 
+    /** Publishes that the hold is a term of an election. */
+    public void elected() {
+        publishWhileHeld(LockListener::elected, false);
+    }
+
     /** Publishes that the call ended without a lease. */
     public void failed(LockListener.Failure reason) {
         locked(() -> {
@@ -85,12 +90,12 @@ public final class EventSequencer {
 
     /** Publishes a confirmed renewal. */
     public void renewed() {
-        publishRenewal(LockListener::renewed);
+        publishWhileHeld(LockListener::renewed, true);
     }
 
     /** Publishes a renewal whose outcome is unknown. */
     public void renewalFailed(Throwable cause) {
-        publishRenewal((listener, event) -> listener.renewalFailed(event, cause));
+        publishWhileHeld((listener, event) -> listener.renewalFailed(event, cause), true);
     }
 
     /** Publishes the loss of the lock, unless its end has been published already. */
@@ -132,10 +137,10 @@ public final class EventSequencer {
         return phase == Phase.ENDED && heldBack == null;
     }
 
-    private void publishRenewal(BiConsumer<LockListener, LockEvent> callback) {
+    private void publishWhileHeld(BiConsumer<LockListener, LockEvent> callback, boolean droppable) {
         locked(() -> {
             if (phase == Phase.HELD) {
-                publish(callback, true);
+                publish(callback, droppable);
             }
         });
     }

@@ -107,6 +107,7 @@ public final class Campaign {
 
     private void lead(Lease lease, Interrupter interrupter) throws Exception {
         lastFailure = "";
+        engine.handleOf(lease).lock().events().elected();
         lease.onLost(loss -> interrupter.interrupt());
         if (stopped.isDone() || !lease.isHeld()) {
             engine.handleOf(lease).withhold();
