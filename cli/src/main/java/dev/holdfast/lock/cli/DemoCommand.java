@@ -22,17 +22,20 @@ final class DemoCommand implements Callable<Integer> {
     private static final String MEMORY = "memory://demo";
 
     private final PrintWriter out;
+    private final ProviderPath providers;
 
     @Parameters(arity = "0..1", paramLabel = "URI", description = UriArgument.DESCRIPTION)
     private @Nullable String uri;
 
-    DemoCommand(PrintWriter out) {
+    DemoCommand(PrintWriter out, ProviderPath providers) {
         this.out = out;
+        this.providers = providers;
     }
 
     @Override
     public Integer call() throws InterruptedException {
-        try (DemoEnvironment environment = DemoEnvironment.open(uri == null ? MEMORY : UriArgument.resolve(uri))) {
+        String servers = uri == null ? MEMORY : UriArgument.resolve(uri);
+        try (DemoEnvironment environment = DemoEnvironment.open(servers, providers.classPath())) {
             return new Demo(environment, out).run() ? 0 : 1;
         }
     }

@@ -41,6 +41,8 @@ public final class Holdfast {
             description = "Show the stack trace of a failure, and the library's log.")
     private boolean stacktrace;
 
+    private final ProviderPath providers = new ProviderPath();
+
     private Holdfast() {}
 
     /** Runs the command and exits the JVM. */
@@ -54,13 +56,13 @@ public final class Holdfast {
     static CommandLine commandLine(PrintWriter out, PrintWriter err) {
         Holdfast top = new Holdfast();
         return new CommandLine(top)
-                .addSubcommand(new GuaranteesCommand(out))
-                .addSubcommand(new DemoCommand(out))
-                .addSubcommand(new RunCommand(err))
-                .addSubcommand(new ListCommand(out, err))
-                .addSubcommand(new ReleaseCommand(System.in, out, UriArgument::openToInspect))
-                .addSubcommand(new RaiseTokensCommand(out, err, LockProviders::open))
-                .addSubcommand(new TckCommand())
+                .addSubcommand(top.withProviders(new GuaranteesCommand(out)))
+                .addSubcommand(top.withProviders(new DemoCommand(out, top.providers)))
+                .addSubcommand(top.withProviders(new RunCommand(err)))
+                .addSubcommand(top.withProviders(new ListCommand(out, err)))
+                .addSubcommand(top.withProviders(new ReleaseCommand(System.in, out, UriArgument::openToInspect)))
+                .addSubcommand(top.withProviders(new RaiseTokensCommand(out, err, LockProviders::open)))
+                .addSubcommand(top.withProviders(new TckCommand(top.providers)))
                 .addSubcommand(new CommandLine.HelpCommand())
                 .addSubcommand(new VersionCommand())
                 .setOut(out)
@@ -78,7 +80,14 @@ public final class Holdfast {
                 });
     }
 
+    private CommandLine withProviders(Object command) {
+        return new CommandLine(command).addMixin("providers", providers);
+    }
+
     private static String describe(ParameterException e, List<String> arguments) {
+        if (String.valueOf(e.getMessage()).startsWith("Unknown subcommand")) {
+            return "the argument of help is not a command.";
+        }
         return e instanceof UnmatchedArgumentException stray
                         && !stray.getUnmatched().isEmpty()
                 ? StrayArgument.describe(stray, arguments)
@@ -100,6 +109,12 @@ public final class Holdfast {
                                 + StrayArgument.SEPARATOR_HINT);
             }
             command.commandSpec().args().forEach(Holdfast::checkEncoding);
+        }
+        try {
+            providers.install();
+        } catch (IllegalArgumentException e) {
+            List<CommandLine> commands = parsed.asCommandLineList();
+            throw new ParameterException(commands.get(commands.size() - 1), String.valueOf(e.getMessage()));
         }
         return new CommandLine.RunLast().execute(parsed);
     }

@@ -133,7 +133,7 @@ final class RunCommand implements Callable<Integer> {
             names = "--require",
             paramLabel = "WORDS",
             defaultValue = "",
-            description = "The required guarantees, such as correctness,survives:exclusion:node-loss.")
+            description = "The required guarantees, such as correctness,survives:progress:node-loss.")
     private String require = "";
 
     @Option(

@@ -124,16 +124,16 @@ class UsageErrorsTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "lsit redis://h|argument 1 is unexpected: lsit. Did you mean list?",
-                "lst redis://app:hush@h|: lst. Did you mean list?",
-                "raise --above 1 redis://h|: raise. Did you mean raise-tokens?",
-                "status redis://h|: status.",
+                "lsit redis://h|argument 1 is unexpected. Did you mean list?",
+                "lst redis://app:hush@h|unexpected. Did you mean list?",
+                "raise --above 1 redis://h|unexpected. Did you mean raise-tokens?",
+                "hush redis://h|argument 1 is unexpected.",
                 "-v|argument 1 is an unknown option: -v. Did you mean --version?",
-                "help lsit|'lsit'",
+                "help hush|the argument of help is not a command",
                 "list redis://h --json|argument 3 is an unknown option: --json.",
                 "list redis://app:hush@h --json|: --json.",
                 "list --json redis://h?password=hush|: --json.",
-                "list redis://h orders|argument 3 is unexpected: orders.",
+                "list redis://h hush|argument 3 is unexpected.",
                 "list redis://h --password=hush|: --password.",
                 "list redis://h --password:hush|: --password***.",
                 "list redis://h --password\thush|: --password***.",
@@ -145,6 +145,7 @@ class UsageErrorsTest {
                 "run --name n redis://h --holdAtLeast 5s -- true|: --holdAtLeast. Did you mean --hold-at-least?",
                 "run --name n redis://h -w 5 -- true|: -w. Did you mean --wait?",
                 "run --name n redis://h ls -l|: -l. If the option is the program's, put -- before the program",
+                "list --provider absent.jar memory:|--provider names a missing file: absent.jar",
                 "tck --uri memory: --provider target//missing.jar|missing file: target//missing.jar"
             })
     void aMistakeWithoutASecretIsNamed(String command, String message) {

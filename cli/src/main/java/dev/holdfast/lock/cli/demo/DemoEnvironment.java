@@ -43,8 +43,8 @@ public final class DemoEnvironment implements AutoCloseable {
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
-    /** Opens the backend. Clients run in child processes unless the backend's locks are local to one process. */
-    public static DemoEnvironment open(String uri) {
+    /** Opens the backend. Clients run in child processes with this class path, unless the backend's locks are local to one process. */
+    public static DemoEnvironment open(String uri, String classPath) {
         LockOptions options = LockOptions.parse(uri);
         LockClient client = LockProviders.open(options);
         Path directory = newDirectory();
@@ -59,7 +59,7 @@ public final class DemoEnvironment implements AutoCloseable {
             // All JVMs start at the same time.
             List<ProcessDemoClient> children = new ArrayList<>();
             for (String name : names) {
-                ProcessDemoClient child = ProcessDemoClient.start(name, directory);
+                ProcessDemoClient child = ProcessDemoClient.start(name, directory, classPath);
                 children.add(child);
                 clients.add(child);
             }

@@ -43,11 +43,12 @@ final class ProcessDemoClient implements DemoClient {
     }
 
     /** Starts the process; {@link #open} waits until it is ready. */
-    static ProcessDemoClient start(String name, Path directory) {
+    static ProcessDemoClient start(String name, Path directory, String classPath) {
         Path errors = directory.resolve("client-" + name + ".log");
         try {
-            Process process =
-                    new ProcessBuilder(command()).redirectError(errors.toFile()).start();
+            Process process = new ProcessBuilder(command(classPath))
+                    .redirectError(errors.toFile())
+                    .start();
             ProcessDemoClient child = new ProcessDemoClient(name, process, errors);
             Thread reader = new Thread(child::read, "client-" + name);
             reader.setDaemon(true);
@@ -58,8 +59,8 @@ final class ProcessDemoClient implements DemoClient {
         }
     }
 
-    /** Returns a command that uses this JVM's executable, system properties and class path. */
-    private static List<String> command() {
+    /** Returns a command that uses this JVM's executable and system properties. */
+    private static List<String> command(String classPath) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
@@ -67,7 +68,7 @@ final class ProcessDemoClient implements DemoClient {
                 .forEach(command::add);
         // A short-lived JVM starts faster without the optimizing compiler.
         command.addAll(List.of("-XX:TieredStopAtLevel=1", "-cp"));
-        command.add(System.getProperty("java.class.path"));
+        command.add(classPath);
         command.add(DemoClientMain.class.getName());
         return command;
     }

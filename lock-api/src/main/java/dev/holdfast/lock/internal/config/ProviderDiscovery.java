@@ -138,7 +138,7 @@ public final class ProviderDiscovery {
         return Spelling.closest(scheme, schemes)
                         .map(meant -> "did you mean " + meant + "://? Otherwise ")
                         .orElse("") + "use one of the schemes found, or add a third-party provider for \"" + scheme
-                + "\"";
+                + "\" to the class path; the holdfast command takes it as --provider JAR";
     }
 
     private String remedy(LockOptions options, List<LockProvider> candidates) {
