@@ -58,11 +58,11 @@ class GuaranteesIT {
         }
 
         String cell(Property property, Fault fault) {
-            if (has("impossible", fault)) {
-                return "n/a";
-            }
             if (property == Property.TOKEN_ORDER && text("fencing").equals("NONE")) {
                 return "–";
+            }
+            if (property != Property.PROGRESS && has("impossible", fault)) {
+                return "n/a";
             }
             return has(
                             switch (property) {

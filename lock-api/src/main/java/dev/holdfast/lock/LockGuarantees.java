@@ -140,9 +140,26 @@ public final class LockGuarantees {
         return fault.isClaimable() && (property != Property.PROGRESS || PROGRESS_FAULTS.contains(fault));
     }
 
-    /** Returns whether the property is claimed under the fault, or the fault cannot occur on this backend. */
+    /**
+     * Returns whether the property holds under the fault.
+     *
+     * <p>Progress must be claimed, and under a node fault it needs a {@linkplain #toleratedNodeLosses() tolerated loss}.
+     * A single server therefore never keeps progress when it is lost.
+     *
+     * <p>Exclusion, and the order of tokens if there are any, also survive a fault that {@linkplain #impossible() cannot
+     * occur}. A lost server grants nothing, so it keeps both, unless a replica can take over and break them.
+     */
     public boolean survives(Property property, Fault fault) {
-        return faults(property).contains(fault) || impossible.contains(fault);
+        boolean claimed = faults(property).contains(fault);
+        boolean nodeFault = fault == Fault.NODE_LOSS || fault == Fault.NODE_PARTITION;
+        if (property == Property.PROGRESS) {
+            return claimed && !(nodeFault && toleratedNodeLosses.matches("none|0\\b.*"));
+        }
+        if (claimed || !impossible.contains(fault)) {
+            return claimed;
+        }
+        boolean offered = property == Property.EXCLUSION || fencing.compareTo(Fencing.ORDERED) >= 0;
+        return offered && (!nodeFault || survives(property, Fault.FAILOVER));
     }
 
     /** Returns the faults under which the property is claimed. */

@@ -61,7 +61,8 @@ public final class Require {
     }
 
     /**
-     * Requires the property to hold under each of the faults.
+     * Requires the property to {@linkplain LockGuarantees#survives survive} each of the faults. Progress under {@link
+     * Fault#NODE_LOSS} demands a cluster.
      *
      * @throws IllegalArgumentException if no fault is given, or a fault is not {@linkplain Fault#isClaimable claimable}
      */

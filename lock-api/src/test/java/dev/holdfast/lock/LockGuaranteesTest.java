@@ -7,6 +7,7 @@ import dev.holdfast.lock.spi.LockBackend.Observed;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class LockGuaranteesTest {
@@ -81,6 +82,47 @@ class LockGuaranteesTest {
         LockGuarantees none = Observed.of(strong().tokenOrder().fencing(Fencing.NONE), List.of())
                 .effective();
         assertThat(none.fencing()).isEqualTo(Fencing.NONE);
+    }
+
+    private static LockGuarantees.Builder singleServer(Fault... alsoImpossible) {
+        Fault[] impossible = Stream.concat(Stream.of(Fault.NODE_LOSS, Fault.NODE_PARTITION), Stream.of(alsoImpossible))
+                .toArray(Fault[]::new);
+        return strong().exclusion().tokenOrder(Fault.SERVER_RESTART).impossible(impossible);
+    }
+
+    @Test
+    void progressUnderANodeFaultNeedsACluster() {
+        Require cluster =
+                Require.parse("survives:progress:node-loss+node-partition").get(0);
+        LockGuarantees.Builder claiming = strong().progress(Fault.NODE_LOSS, Fault.NODE_PARTITION);
+
+        assertThat(cluster.unmetBy(singleServer(Fault.FAILOVER).build()))
+                .containsExactly("PROGRESS does not survive [NODE_LOSS, NODE_PARTITION]");
+        assertThat(cluster.unmetBy(claiming.toleratedNodeLosses("0 of 2").build()))
+                .isNotEmpty();
+        assertThat(cluster.unmetBy(claiming.toleratedNodeLosses("1 of 3").build()))
+                .isEmpty();
+        assertThat(singleServer(Fault.FAILOVER).build().survives(Property.PROGRESS, Fault.FAILOVER))
+                .isFalse();
+    }
+
+    @Test
+    void aLostServerKeepsExclusionUnlessAReplicaCanTakeOver() {
+        assertThat(singleServer(Fault.FAILOVER).build().survives(Property.EXCLUSION, Fault.NODE_LOSS))
+                .isTrue();
+        assertThat(singleServer().build().survives(Property.EXCLUSION, Fault.NODE_LOSS))
+                .isFalse();
+        assertThat(singleServer().exclusion(Fault.FAILOVER).build().survives(Property.EXCLUSION, Fault.NODE_LOSS))
+                .isTrue();
+    }
+
+    @Test
+    void tokenOrderNeedsTokensEvenUnderAnImpossibleFault() {
+        LockGuarantees.Builder server = singleServer(Fault.FAILOVER);
+        assertThat(server.build().survives(Property.TOKEN_ORDER, Fault.FAILOVER))
+                .isTrue();
+        assertThat(server.fencing(Fencing.NONE).tokenOrder().build().survives(Property.TOKEN_ORDER, Fault.FAILOVER))
+                .isFalse();
     }
 
     @Test
