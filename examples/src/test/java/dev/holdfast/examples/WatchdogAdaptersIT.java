@@ -106,6 +106,33 @@ class WatchdogAdaptersIT {
     }
 
     @Test
+    void isHeldThatTurnsTrueAgainAfterAReconnectFails() {
+        System.setProperty(ONLY, "L9_lateReleaseOfAnExpiredHoldChecksTheOwner");
+        assertThatThrownBy(() -> verify("reviving-watchdog", server -> new Watchdog(server) {
+                    private volatile long respondedAt;
+
+                    @Override
+                    public boolean tryLock(String name, String owner, Duration lease) {
+                        respondedAt = System.nanoTime();
+                        return super.tryLock(name, owner, lease);
+                    }
+
+                    @Override
+                    void renew(String name, String owner, Duration lease) {
+                        long sentAt = System.nanoTime();
+                        super.renew(name, owner, lease);
+                        respondedAt = sentAt;
+                    }
+
+                    @Override
+                    public boolean isHeld(String name, String owner) {
+                        return renewals.containsKey(owner) && System.nanoTime() - respondedAt < LEASE.toNanos() * 3 / 4;
+                    }
+                }))
+                .hasMessageContainingAll("Mutual exclusion:    FAILED", "holds it again after reconnecting");
+    }
+
+    @Test
     void watchdogThatEndsAtItsFirstErrorFails() {
         System.setProperty(ONLY, "G1_underConnectionReset");
         assertThatThrownBy(() -> verify("fragile-watchdog", server -> new Watchdog(server) {

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.tck;
 
-import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.checks.AsyncChecks;
 import dev.holdfast.lock.tck.internal.checks.ClientFaultChecks;
 import dev.holdfast.lock.tck.internal.checks.CrossProcessChecks;
@@ -112,8 +111,8 @@ public abstract class LockProviderTck {
         }
     }
 
-    RepeatCommand repeatCommand(Suite suite) {
-        return RepeatCommand.ofTestClass(getClass().getName(), suite);
+    void configure(TckRun run) {
+        run.setRepeatCommand(RepeatCommand.ofTestClass(getClass().getName(), run.suite()));
     }
 
     @Nested

@@ -67,7 +67,7 @@ final class TckExtension
         context.getConfigurationParameter(Modes.PROPERTY)
                 .filter(value -> !value.isEmpty())
                 .ifPresent(run::selectModes);
-        run.setRepeatCommand(tck.repeatCommand(suite));
+        tck.configure(run);
         run.open(tck::harness, harness -> harness.clock().delegate());
     }
 

@@ -30,6 +30,7 @@ final class UriTck extends LockProviderTck {
 
     private static volatile @Nullable Harness servers;
     private static volatile @Nullable RepeatCommand repeat;
+    private static volatile int planned;
     private static volatile @Nullable Report result;
 
     @Override
@@ -43,8 +44,9 @@ final class UriTck extends LockProviderTck {
     }
 
     @Override
-    RepeatCommand repeatCommand(Suite suite) {
-        return Objects.requireNonNull(repeat, "no command was given");
+    void configure(TckRun run) {
+        run.setRepeatCommand(Objects.requireNonNull(repeat, "no command was given"));
+        run.setPlannedChecks(planned);
     }
 
     /**
@@ -67,6 +69,7 @@ final class UriTck extends LockProviderTck {
                         .toList();
         servers = harness;
         repeat = command;
+        planned = checks.size();
         result = null;
         try {
             LauncherFactory.create()

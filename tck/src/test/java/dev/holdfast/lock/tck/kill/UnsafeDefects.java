@@ -26,6 +26,7 @@ final class UnsafeDefects {
             "counts a renewal from its response",
             "loses a lock after several renewals",
             "treats a timeout as a confirmed renewal",
+            "treats an error response as a confirmed renewal",
             "releases without checking the owner",
             "releases by client instead of owner ID",
             "grants when no server responds",

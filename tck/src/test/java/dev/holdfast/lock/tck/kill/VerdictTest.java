@@ -18,6 +18,7 @@ import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
+import dev.holdfast.lock.tck.internal.report.ConditionResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Failure;
 import dev.holdfast.lock.tck.internal.report.Headline;
@@ -36,6 +37,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Verifies that the three headlines of a report follow from what the checks observed. */
 @Tag("slow")
@@ -244,6 +247,42 @@ class VerdictTest {
                 },
                 "G4_minorityIsLost.*");
         assertThat(statuses(report)).containsExactly(Status.NOT_TESTED, Status.FAILED, Status.NOT_TESTED);
+    }
+
+    @Test
+    void clusterThatGrantsNothingWithoutOneNodeIsSafeButUnavailable() {
+        QuorumCluster cluster = new QuorumCluster(3) {
+            @Override
+            int quorum() {
+                return 3;
+            }
+        };
+        Report report = DirectRun.of(cluster.harness(true, true), Catalog.safety(), ".*", reports);
+        assertThat(statuses(report))
+                .as(ConsoleSummary.of(report))
+                .containsExactly(Status.PASSED, Status.FAILED, Status.PASSED);
+        assertThat(report.byCondition().sentence())
+                .startsWith("Safe ")
+                .contains(", but unavailable if a minority of the nodes is down");
+        assertThat(report.byCondition().with(ConditionResult.Status.NOT_TESTED))
+                .doesNotContain(Condition.NODE_LOSS, Condition.NODE_PARTITION);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"quick, true", "safety, true", "gate, false"})
+    void storeThatLosesAGrantOnlyInALaterCrashIsFound(String profile, boolean found) {
+        ExtraFaultClaim store = new ExtraFaultClaim(Fault.POWER_LOSS) {
+            private int faults;
+
+            @Override
+            void damage() {
+                if (++faults == 7) {
+                    freeAll();
+                }
+            }
+        };
+        Report report = DirectRun.of(store.harness(true, true), Catalog.suite(profile), "G1_underPowerLoss", reports);
+        assertThat(statuses(report).get(0)).isEqualTo(found ? Status.FAILED : Status.NOT_TESTED);
     }
 
     @Test

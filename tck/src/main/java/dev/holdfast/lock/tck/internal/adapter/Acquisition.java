@@ -165,20 +165,34 @@ final class Acquisition implements LeaseSource {
      * @throws MissingHook if the adapter cannot extend a lock
      */
     Optional<Acquisition> extendAsNewLease() throws InterruptedException {
-        Acquisition next = new Acquisition(adapter, caller, kind, settings, name, lease, onUnlock);
-        next.owner = owner;
-        next.token = token;
+        Acquisition next = successor();
         CompletableFuture<Boolean> call = caller.submit(() -> {
             next.confirmedAt = System.nanoTime();
             return adapter.extend(name, owner, lease);
         });
-        if (!succeeds(call)) {
-            return Optional.empty();
-        }
+        return succeeds(call) ? Optional.of(replaceBy(next)) : Optional.empty();
+    }
+
+    /** Returns the lease that replaces this lost one, if {@code isHeld} tells the holder to rely on the lock again. */
+    Optional<Acquisition> regained() {
+        return state() == LeaseState.LOST && isValid() && asksAdapter
+                ? Optional.of(replaceBy(successor()))
+                : Optional.empty();
+    }
+
+    private Acquisition successor() {
+        Acquisition next = new Acquisition(adapter, caller, kind, settings, name, lease, onUnlock);
+        next.owner = owner;
+        next.token = token;
+        next.confirmedAt = confirmedAt;
+        return next;
+    }
+
+    private Acquisition replaceBy(Acquisition next) {
         end();
         unlocked.set(true);
         onUnlock.accept(this);
-        return Optional.of(next);
+        return next;
     }
 
     @Override

@@ -195,6 +195,13 @@ final class AdapterDriver implements LockDriver {
         return renewed.map(Lease::of);
     }
 
+    @Override
+    public Optional<Lease> regained(Lease lease) {
+        Optional<Acquisition> regained = acquisition(lease).regained();
+        regained.ifPresent(unreleased::add);
+        return regained.map(Lease::of);
+    }
+
     Class<?> adapterClass() {
         return adapters.get(0).getClass();
     }

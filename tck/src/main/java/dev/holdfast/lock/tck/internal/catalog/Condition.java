@@ -25,6 +25,7 @@ public enum Condition {
     CLIENT_SETTINGS("clients differ in time zone, locale or charset"),
     REVOCATION("an administrator revokes a lock"),
     SERVER_PAUSE("a server is paused"),
+    ERROR_RESPONSE("a server responds with an error"),
     SERVER_CRASH("a server crashes", Fault.SERVER_RESTART),
     POWER_LOSS("a server loses power", Fault.POWER_LOSS),
     SERVER_CLOCK("a server's clock jumps", Fault.CLOCK_JUMP),

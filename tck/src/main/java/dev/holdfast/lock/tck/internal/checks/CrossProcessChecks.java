@@ -131,7 +131,7 @@ public interface CrossProcessChecks {
 
     private static void assertReleasesUnlessLost(TakerProcess process, String x) throws Exception {
         long validUntil = process.promisedUntil(x);
-        String outcome = process.release(x);
+        String outcome = Processes.release(process, x);
         assertTrue(
                 outcome.equals(ReleaseOutcome.RELEASED.toString()) || System.nanoTime() - validUntil >= 0,
                 "the release in the other process should be RELEASED but is %s",

@@ -27,6 +27,7 @@ import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
+import dev.holdfast.lock.tck.internal.history.Claims;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -144,8 +145,7 @@ public interface DiscoveryChecks {
         for (Property property : Property.values()) {
             Set<Fault> more = EnumSet.noneOf(Fault.class);
             more.addAll(effective.faults(property));
-            // A fault that is declared impossible counts as survived, so surviving it in effect claims no more.
-            more.removeIf(fault -> declared.survives(property, fault));
+            more.removeIf(fault -> Claims.cover(declared, property, fault));
             assertTrue(more.isEmpty(), "%s is effective under %s, which is not declared", property, more);
         }
         assertNotStronger("scope", declared.scope(), effective.scope());

@@ -21,6 +21,7 @@ import dev.holdfast.lock.tck.internal.fixture.Action;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
+import dev.holdfast.lock.tck.internal.history.Claims;
 import dev.holdfast.lock.tck.internal.trial.Clients;
 import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
 import dev.holdfast.lock.tck.internal.trial.Scenarios;
@@ -46,7 +47,8 @@ public interface GrayFailureChecks {
     default void required_G1_leaderIsFrozenForLongerThanALease(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.harness().nodes().size() > 2, "replacing a leader needs at least three servers");
         ctx.assumeDeclared(
-                ctx.effective().survives(Property.EXCLUSION, Fault.NODE_LOSS), "exclusion under " + Fault.NODE_LOSS);
+                Claims.cover(ctx.effective(), Property.EXCLUSION, Fault.NODE_LOSS),
+                "exclusion under " + Fault.NODE_LOSS);
         List<TestClient> holders = Clients.several(ctx);
         for (int round = 0; round < ctx.rounds(1, 4); round++) {
             // Three times the short lease outlasts an election.
@@ -170,7 +172,7 @@ public interface GrayFailureChecks {
     /** Isolates a minority without the leader, if the provider claims to survive that. Returns the action to heal it. */
     private static Action isolateFollowers(CheckContext ctx) throws Exception {
         List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
-        if (nodes.size() > 2 && ctx.effective().survives(Property.EXCLUSION, Fault.NODE_PARTITION)) {
+        if (nodes.size() > 2 && Claims.cover(ctx.effective(), Property.EXCLUSION, Fault.NODE_PARTITION)) {
             Injection partition = new NodePartition(nodes.subList(1, 1 + (nodes.size() - 1) / 2));
             try {
                 return VerifiedFaults.inject(ctx, Fault.NODE_PARTITION, partition);

@@ -17,13 +17,14 @@ import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.HistoryRecorder.Disruption;
+import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
 import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Checks that waits outlast the server states that end without any change to the client's configuration. */
+/** Checks waits and leases in the server states that end without any change to the client's configuration. */
 public interface TemporaryStateChecks {
     @Test
     @Rule({"X8", "X2"})
@@ -32,16 +33,78 @@ public interface TemporaryStateChecks {
     @Title("A temporary server state does not end a wait")
     @Under(Condition.SERVER_PAUSE)
     default void required_X8_temporaryServerStateEndsNoWait(CheckContext ctx) throws Exception {
-        List<Injection> states = ctx.harness().temporaryStates();
-        if (states.isEmpty()) {
-            throw new MissingHook("temporaryStates");
-        }
-        for (Injection state : states) {
+        for (Injection state : states(ctx)) {
             try (state) {
                 state.prepare();
                 waitThrough(ctx, state);
             }
         }
+    }
+
+    @Test
+    @Rule("N2")
+    @Exclusive
+    @Timeout(600)
+    @Title("An error response to a renewal does not extend the lease")
+    @Under(Condition.ERROR_RESPONSE)
+    default void required_N2_errorResponseExtendsNoLease(CheckContext ctx) throws Exception {
+        boolean rejected = false;
+        for (Injection state : states(ctx)) {
+            try (state) {
+                state.prepare();
+                rejected |= rejectsRenewals(ctx, state);
+            }
+        }
+        ctx.assumeApplicable(rejected, "the servers renewed the lease in each temporary state");
+        ctx.conditions().recordInjection(Condition.ERROR_RESPONSE);
+    }
+
+    private static List<Injection> states(CheckContext ctx) throws Exception {
+        List<Injection> states = ctx.harness().temporaryStates();
+        if (states.isEmpty()) {
+            throw new MissingHook("temporaryStates");
+        }
+        return states;
+    }
+
+    /**
+     * Lets a holder renew during the state, and asserts that the servers keep any time that those renewals have added.
+     * The holder is partitioned before its lock can expire, because a store that checks the owner first would report the
+     * loss even in this state.
+     *
+     * @return whether the renewals added no time
+     */
+    private static boolean rejectsRenewals(CheckContext ctx, Injection state) throws Exception {
+        TestClient holder = ctx.newImpatientClient();
+        TestClient rival = ctx.newClient();
+        Lease held = holder.assertAcquires(ctx.requestWithTripleLease(ctx.newLockName()));
+        Duration lastPart = held.duration().dividedBy(6);
+        long partitionedAt;
+        boolean extended;
+        try {
+            strike(ctx, state);
+            ctx.sleep(held.remaining().minus(lastPart));
+            holder.partition();
+            partitionedAt = ctx.now();
+            extended = held.remaining().compareTo(lastPart.multipliedBy(2)) > 0;
+        } finally {
+            state.heal();
+        }
+        ctx.events().healed("the state has ended");
+        // A state such as a restart may drop the lock. Only the time that the renewals have added is under test.
+        ctx.sleep(lastPart.plus(CheckContext.SLACK).minus(ctx.since(partitionedAt)));
+        LeaseProbe.assertExcludesUntilItEnds(ctx, held, rival, "it was renewed while " + state.name());
+        holder.heal();
+        holder.close();
+        rival.close();
+        return !extended;
+    }
+
+    private static void strike(CheckContext ctx, Injection state) throws Exception {
+        assertConclusive(!state.hasStruck(), "the harness reports \"%s\" before it has begun", state.name());
+        state.strike(() -> true);
+        assertConclusive(state.hasStruck(), "the harness did not bring about \"%s\"", state.name());
+        ctx.events().fault(state.name());
     }
 
     private static void waitThrough(CheckContext ctx, Injection state) throws Exception {
@@ -51,13 +114,10 @@ public interface TemporaryStateChecks {
         String x = ctx.newLockName();
         Lease held = holder.acquire(ctx.requestWithTripleLease(x));
         Task<?> queued = LocalWaiters.start(ctx, early, () -> waitForever(ctx, early, x, state));
-        assertConclusive(!state.hasStruck(), "the harness reports \"%s\" before it has begun", state.name());
         Task<?> arriving;
         Disruption disruption = ctx.history().beginUnclaimed(state.name());
         try {
-            state.strike(() -> true);
-            assertConclusive(state.hasStruck(), "the harness did not bring about \"%s\"", state.name());
-            ctx.events().fault(state.name());
+            strike(ctx, state);
             arriving = ctx.startTask(late + " waits", () -> waitForever(ctx, late, ctx.newLockName(), state));
             // Outlasts the pauses between the requests of a waiter.
             ctx.sleep(Duration.ofSeconds(1));

@@ -167,6 +167,6 @@ public interface WallClockChecks {
         assertEquals(
                 "the release of the lock that it held throughout",
                 ReleaseOutcome.RELEASED.toString(),
-                process.release(x));
+                Processes.release(process, x));
     }
 }

@@ -17,6 +17,8 @@ import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
+import dev.holdfast.lock.tck.internal.history.CheckHistory;
+import dev.holdfast.lock.tck.internal.history.Claims;
 import dev.holdfast.lock.tck.internal.history.Evidence;
 import dev.holdfast.lock.tck.internal.history.HistoryRecorder.Disruption;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
@@ -36,8 +38,7 @@ import org.jspecify.annotations.Nullable;
  * property; otherwise it is reported as a counterexample. Violations of exclusion and token order come only from the
  * check's history.
  *
- * <p>A fault that is declared impossible counts as claimed, or that declaration would be the cheapest way to
- * CORRECTNESS. One scenario covers all three properties, on several locks, because a real fault takes seconds.
+ * <p>One scenario covers all three properties, on several locks, because a real fault takes seconds.
  */
 public final class FaultScenario {
     private static final int SYNC_SAMPLES = 5;
@@ -154,17 +155,15 @@ public final class FaultScenario {
      * Runs each injection, and repeats the last, which by default hits all nodes. A server that confirms a write too
      * early loses it only if the fault strikes in that moment.
      *
-     * @param times how often the last injection runs at most, if safety is claimed and no violation is found
+     * @param times how often the last injection runs at most; the gate profile runs it once
      */
     public void injectRepeatedly(int times) throws Exception {
         long from = ctx.now();
         injectAll();
+        // Virtual time does not limit the processor time of the repetitions.
+        int limit = ctx.isGateProfile() ? 1 : ctx.clock().isVirtual() ? ctx.rounds(10, times) : times;
         int count = 1;
-        while (count < times
-                && ctx.since(from).compareTo(REPEAT_TIME) < 0
-                && (isClaimed(Property.EXCLUSION) || isClaimed(Property.TOKEN_ORDER))
-                && failures.isEmpty()
-                && ctx.history().snapshot().violations().isEmpty()) {
+        while (count < limit && ctx.since(from).compareTo(REPEAT_TIME) < 0 && mayBeReportedSafe()) {
             List<Injection> fresh = ctx.harness().injections(fault);
             new InjectionRun(this, fault, fresh.get(fresh.size() - 1)).run();
             injections.remove(injections.size() - 1); // The report names each injection once.
@@ -173,6 +172,15 @@ public final class FaultScenario {
         if (count > 1) {
             injections.add("the last fault was injected " + count + " times");
         }
+    }
+
+    /** An adapter claims nothing under these faults, but its verdict says "passed" if no injection shows evidence. */
+    private boolean mayBeReportedSafe() {
+        CheckHistory history = ctx.history().snapshot();
+        boolean unrefuted = ctx.isAdapter()
+                ? evaluated.contains(Property.EXCLUSION) && history.evidence().isEmpty()
+                : isClaimed(Property.EXCLUSION) || isClaimed(Property.TOKEN_ORDER);
+        return unrefuted && failures.isEmpty() && history.violations().isEmpty();
     }
 
     /** Starts an injection. Later observations are compared with the given claims. */
@@ -197,7 +205,7 @@ public final class FaultScenario {
     public void recordPreserved(Property property) {
         if (applies(property)) {
             evaluated.add(property);
-            if (claims.survives(property, fault)) {
+            if (isClaimed(property)) {
                 preserved.add(property);
             }
         }
@@ -205,12 +213,15 @@ public final class FaultScenario {
 
     /** Returns whether the provider claims the property under the current injection. */
     public boolean isClaimed(Property property) {
-        return claims.survives(property, fault);
+        return Claims.cover(claims, property, fault);
     }
 
     /** Records that clients made no progress. */
     public void recordNoProgress(String format, @Nullable Object... args) {
         if (applies(Property.PROGRESS)) {
+            if (isClaimed(Property.PROGRESS)) {
+                ctx.conditions().recordOutage();
+            }
             recordViolation(
                     Property.PROGRESS,
                     failure(format, args).getMessage() + " (" + injections.get(injections.size() - 1) + ")",

@@ -176,7 +176,7 @@ public final class HistoryRecorder {
 
     private Set<Property> unclaimed(Fault fault, LockGuarantees guarantees) {
         Set<Property> unclaimed = EnumSet.of(Property.EXCLUSION, Property.TOKEN_ORDER);
-        unclaimed.removeIf(property -> guarantees.survives(property, fault));
+        unclaimed.removeIf(property -> Claims.cover(guarantees, property, fault));
         if (guarantees.fencing() == Fencing.NONE && claims.fencing() == Fencing.NONE) {
             unclaimed.remove(Property.TOKEN_ORDER);
         } else if (guarantees.fencing().compareTo(Fencing.ORDERED) < 0) {

@@ -27,6 +27,8 @@ public record ConditionResult(Condition condition, Status status, String detail,
         FAILED("\u2718", "FAILED"),
         /** A violation was seen under a fault that the provider does not claim to survive. */
         UNSAFE("\u25b3", "unsafe, not claimed"),
+        /** No violation was seen, but a free lock was not granted, although the provider claims progress. */
+        UNAVAILABLE("\u25b3", "safe, unavailable"),
         PASSED("\u2714", "passed"),
         /** No violation was seen, but the provider does not claim that there can be none. */
         NOT_CLAIMED("\u00b7", "not claimed"),
@@ -87,6 +89,10 @@ public record ConditionResult(Condition condition, Status status, String detail,
         if (tally.failed + tally.absent > 0) {
             return new ConditionResult(condition, Status.NOT_TESTED, tally.toString(), true);
         }
+        if (tally.outages > 0) {
+            return new ConditionResult(
+                    condition, Status.UNAVAILABLE, "no violation was seen, but a free lock was not granted", false);
+        }
         List<MatrixCell> exclusion = cells.stream()
                 .filter(cell -> cell.property() == Property.EXCLUSION)
                 .toList();
@@ -135,6 +141,7 @@ public record ConditionResult(Condition condition, Status status, String detail,
         private final List<String> skips = new ArrayList<>();
         private int passed;
         private int failed;
+        private int outages;
         private int absent;
         private int withoutHook;
 
@@ -155,6 +162,8 @@ public record ConditionResult(Condition condition, Status status, String detail,
                     skips.add("\"" + check.title() + "\" passed without injecting it");
                 } else if (result.isPassed() || (result.isFailure() && passedElsewhere(result, trials, condition))) {
                     passed++;
+                } else if (result.isFailure() && new Failure(check, result, trials).isOutage()) {
+                    outages++;
                 } else if (result.isFailure()) {
                     failed++;
                 } else if (result.reason() == SkipReason.NO_HOOK || result.reason() == SkipReason.NOT_INJECTABLE) {

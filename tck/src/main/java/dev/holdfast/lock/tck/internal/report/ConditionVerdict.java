@@ -38,6 +38,14 @@ public record ConditionVerdict(List<ConditionResult> results, boolean narrowable
      * safe only if every safety check reached a result.
      */
     public String sentence() {
+        String safety = safety();
+        List<Condition> outages = with(Status.UNAVAILABLE);
+        return outages.isEmpty() || !safety.startsWith("Safe")
+                ? safety
+                : safety.replaceFirst("\\.$", ", but unavailable if ") + alternatives(outages) + ".";
+    }
+
+    private String safety() {
         List<Condition> violated = new ArrayList<>(results.stream()
                 .filter(ConditionResult::isViolated)
                 .map(ConditionResult::condition)

@@ -78,6 +78,13 @@ public record Failure(Check check, CheckResult result, ConditionLog trials) {
         return check.category() == Category.SAFETY ? Category.API_CONTRACT : check.category();
     }
 
+    /** Returns whether a free lock was not granted for the whole recovery time of a node fault, without evidence. */
+    boolean isOutage() {
+        return trials.hadOutage()
+                && category() == Category.LIVENESS
+                && (check.condition() == Condition.NODE_LOSS || check.condition() == Condition.NODE_PARTITION);
+    }
+
     /** Returns the category, followed by the violated property if it is a safety property. */
     public String label() {
         if (category() == Category.SAFETY) {

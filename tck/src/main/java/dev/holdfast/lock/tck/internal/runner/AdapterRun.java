@@ -6,7 +6,6 @@ import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
-import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -17,8 +16,6 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /** Schedules the checks of an adapter, which JUnit does for a provider. The caller may itself be a JUnit test. */
@@ -28,8 +25,6 @@ public final class AdapterRun {
 
     /** A lease of this many seconds outlasts the usual timeouts with which a library waits for a silent node. */
     private static final int NODE_FAULT_LEASE_FACTOR = 5;
-
-    private static final int PROGRESS_SECONDS = 20;
 
     private AdapterRun() {}
 
@@ -41,30 +36,17 @@ public final class AdapterRun {
             Path directory,
             Function<MissingHook, SkipReason> skipReason)
             throws InterruptedException {
-        ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
         try (AdapterHarness harness = new TimeLimit("the first use of the adapter", TimeLimit.CLIENTS).call(opener)) {
             TckRun run = new TckRun(
                     name, Catalog.adapter(harness.kind(), harness.isCluster()), false, directory, skipReason);
             Optional.ofNullable(System.getProperty(RepeatCommand.ONLY_PROPERTY)).ifPresent(run::select);
-            var unused =
-                    timer.scheduleWithFixedDelay(() -> printProgress(name, run), 0, PROGRESS_SECONDS, TimeUnit.SECONDS);
-            run.open(harness, clock);
-            List<Check> longestFirst = run.selected().stream()
-                    .sorted(Comparator.comparing(check -> !check.family().equals(Check.Family.Interleaving.name())))
-                    .toList();
-            List<Check> concurrent =
-                    longestFirst.stream().filter(c -> !c.isExclusive()).toList();
-            execute(run, harness, concurrent, PARALLELISM);
-            if (concurrent.size() > 1) {
-                repeatAlone(run, harness);
+            try {
+                run.open(harness, clock);
+                executeAll(run, harness);
+                run.close();
+            } finally {
+                run.detach();
             }
-            harness.beginServerFaults();
-            execute(
-                    run,
-                    harness,
-                    longestFirst.stream().filter(Check::isExclusive).toList(),
-                    1);
-            run.close();
             return run;
         } catch (IOException e) {
             throw new UncheckedIOException("cannot write to the report directory " + directory, e);
@@ -75,19 +57,21 @@ public final class AdapterRun {
                 throw new InterruptedException(e.getMessage());
             }
             throw new IllegalStateException("the adapter cannot be tested: " + e.getMessage(), e);
-        } finally {
-            timer.shutdownNow();
         }
     }
 
-    /** Uses standard error, because a caller may print the verdict to standard output for another program. */
-    private static void printProgress(String name, TckRun run) {
-        System.err.println("TCK, %s: %d of %d checks finished, %d failed"
-                .formatted(
-                        name,
-                        run.report().results().size(),
-                        run.selected().size(),
-                        run.report().count(CheckResult.Outcome.FAILED)));
+    private static void executeAll(TckRun run, AdapterHarness harness) throws Exception {
+        List<Check> longestFirst = run.selected().stream()
+                .sorted(Comparator.comparing(check -> !check.family().equals(Check.Family.Interleaving.name())))
+                .toList();
+        List<Check> concurrent =
+                longestFirst.stream().filter(c -> !c.isExclusive()).toList();
+        execute(run, harness, concurrent, PARALLELISM);
+        if (concurrent.size() > 1) {
+            repeatAlone(run, harness);
+        }
+        harness.beginServerFaults();
+        execute(run, harness, longestFirst.stream().filter(Check::isExclusive).toList(), 1);
     }
 
     /**

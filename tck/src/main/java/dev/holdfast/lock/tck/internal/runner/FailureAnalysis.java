@@ -5,7 +5,7 @@ import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.internal.catalog.Category;
+import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Rules;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -35,6 +35,8 @@ public final class FailureAnalysis {
     private static final Pattern TIMEOUT = Pattern.compile(
             "(?i)time(d |d|-)?out(?!=)|deadline|had expired|no (response|answer)|\\bwithin\\b|\\bin time\\b");
 
+    private static final String NOT_CHECKED = " could not be checked";
+
     private FailureAnalysis() {}
 
     /** Returns the result of a failed check, whose failure is null if only its history shows a violation. */
@@ -46,7 +48,12 @@ public final class FailureAnalysis {
         if (failure != null && isLivenessFailure(failure, ending.unexplainedExpiry() && evidence.isEmpty())) {
             violated.add(Property.PROGRESS);
         }
-        Finding finding = finding(check, ending, kind(failure, violated));
+        Optional<String> unknown = evidence.isEmpty() ? unknownOutcome(ctx, failure) : Optional.empty();
+        Finding.Kind kind =
+                unknown.isPresent() && violated.isEmpty() ? Finding.Kind.INCONCLUSIVE : kind(failure, violated);
+        Finding finding = unknown.isPresent() && kind != Finding.Kind.TIMEOUT
+                ? new Finding(kind, quote(check.rules(), NOT_CHECKED), describe(failure) + unknown.get())
+                : finding(check, ending, kind);
         StringBuilder text = new StringBuilder();
         finding.rules().forEach(rule -> text.append(rule).append('\n'));
         if (failure != null) {
@@ -61,6 +68,24 @@ public final class FailureAnalysis {
         text.append("  events:\n").append(ctx.events().tail());
         return new CheckResult(
                 CheckResult.Outcome.FAILED, null, text.toString(), millis, violated, finding, ending.history());
+    }
+
+    /** Returns the end of the observation if the failure may rest on an error from the servers, which breaks no rule. */
+    private static Optional<String> unknownOutcome(CheckContext ctx, @Nullable Throwable failure) {
+        if (failure == null) {
+            return Optional.empty();
+        }
+        boolean serverError = cause(failure, LockUnavailableException.class).isPresent()
+                || cause(failure, BackendException.class)
+                        .filter(e -> e.kind() != BackendException.Kind.REFUSED)
+                        .isPresent();
+        return serverError
+                ? Optional.of("")
+                : ctx.conditions().unknownOutcome().map(call -> " (the outcome of " + call + " was unknown)");
+    }
+
+    private static String describe(@Nullable Throwable failure) {
+        return String.valueOf(failure instanceof AssertionError ? failure.getMessage() : failure);
     }
 
     private static Finding.Kind kind(@Nullable Throwable failure, Set<Property> violated) {
@@ -91,11 +116,7 @@ public final class FailureAnalysis {
                 || failure instanceof ChildStalled)) {
             return new Finding(kind, quote(check.rules(), ""), "an exception that the rules do not allow: " + failure);
         }
-        // An error from the servers breaks no safety rule.
-        boolean unavailable = evidence.isEmpty()
-                && check.category() == Category.SAFETY
-                && cause(failure, LockUnavailableException.class).isPresent();
-        String status = kind == Finding.Kind.INCONCLUSIVE || unavailable ? " could not be checked" : " is broken";
+        String status = kind == Finding.Kind.INCONCLUSIVE ? NOT_CHECKED : " is broken";
         return new Finding(kind, quote(check.rules(), status), String.valueOf(failure.getMessage()));
     }
 
@@ -116,7 +137,7 @@ public final class FailureAnalysis {
         boolean inconclusive = cause(failure, Violation.class)
                 .filter(Violation::isInconclusive)
                 .isPresent();
-        return (late || inconclusive)
+        return (late || inconclusive || ctx.conditions().unknownOutcome().isPresent())
                 && ending.history().evidence().stream().allMatch(FailureAnalysis::isExpected)
                 && ctx.cells().stream().noneMatch(MatrixCell::isViolatedClaim);
     }

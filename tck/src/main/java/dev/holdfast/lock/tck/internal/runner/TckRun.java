@@ -27,13 +27,14 @@ import dev.holdfast.lock.tck.internal.report.Finding;
 import dev.holdfast.lock.tck.internal.report.MatrixCell;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
+import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -49,19 +50,23 @@ public final class TckRun {
     /** Each blocked check costs its whole limit, so a lock that always blocks would make the run last for hours. */
     private static final int MAX_BLOCKED_CHECKS = 3;
 
+    private static final String EXIT = "the JVM was told to exit, as by SIGTERM. This report is incomplete.";
+
     private final String testClass;
     private final Suite suite;
     private final boolean strict;
     private final Path reportDirectory;
     private final Function<MissingHook, SkipReason> skipReason;
     private final Report report;
-    private final long startedAt = System.nanoTime();
+    private final RunProgress progress;
+    private final Thread exitHook = new Thread(this::reportExit, "tck-report");
 
     /** For each check whose body never started, the reason. */
     private final Map<Check, String> notStarted = new ConcurrentHashMap<>();
 
     private RepeatCommand repeat = RepeatCommand.ofCaller();
     private List<Check> selected;
+    private OptionalInt planned = OptionalInt.empty();
     private boolean partial;
     private boolean onlyReaders;
     private boolean routesBypassed;
@@ -70,6 +75,7 @@ public final class TckRun {
     private final SetupProblems setupProblems = new SetupProblems(harness -> newContext(null, harness));
     private final AtomicInteger blockedChecks = new AtomicInteger();
     private final AtomicBoolean stopped = new AtomicBoolean();
+    private @Nullable Path page;
     private @Nullable LibraryLog log;
     private @Nullable HarnessPool harnesses;
     private CheckContext.@Nullable Settings settings;
@@ -87,6 +93,7 @@ public final class TckRun {
         this.reportDirectory = reportDirectory;
         this.skipReason = skipReason;
         report = new Report(testClass, suite);
+        progress = new RunProgress(testClass.replaceFirst("^([a-z0-9_]+\\.)+(?=[A-Z])", ""), report);
         selected = suite.checks();
     }
 
@@ -129,6 +136,15 @@ public final class TckRun {
         partial = true;
     }
 
+    /** Sets the total for the progress output, if the caller makes JUnit run only some checks. */
+    public void setPlannedChecks(int count) {
+        planned = OptionalInt.of(count);
+    }
+
+    private int plannedChecks() {
+        return planned.orElse(selected.size());
+    }
+
     /** Returns the checks that must run. */
     public List<Check> selected() {
         return selected;
@@ -139,9 +155,15 @@ public final class TckRun {
         return partial ? reportDirectory.resolve(RepeatCommand.DIRECTORY) : reportDirectory;
     }
 
+    private void begin() throws IOException {
+        log = LibraryLog.divertTo(directory().resolve(testClass + ".log"));
+        progress.start(plannedChecks());
+        Runtime.getRuntime().addShutdownHook(exitHook);
+    }
+
     /** Opens the first harness and reads the provider's guarantees. */
     public void open(Callable<Harness> factory, Function<Harness, TestClock> clockOf) throws Exception {
-        log = LibraryLog.divertTo(directory().resolve(testClass + ".log"));
+        begin();
         harnesses = new HarnessPool(factory);
         Harness harness = harnesses.openFirst();
         TestClock clock = clockOf.apply(harness);
@@ -192,7 +214,7 @@ public final class TckRun {
     /** Opens the run of an adapter, whose caller closes the harness. */
     void open(AdapterHarness harness, TestClock clock) throws Exception {
         LockGuarantees claims = harness.guarantees();
-        log = LibraryLog.divertTo(directory().resolve(testClass + ".log"));
+        begin();
         report.setAdapter(testClass);
         report.setVersions(Versions.of(harness, Versions.ofAdapter(harness.adapterClass())));
         report.setGuarantees(claims, claims, List.of());
@@ -232,7 +254,7 @@ public final class TckRun {
         }
     }
 
-    private void stop(String cause) {
+    private synchronized void stop(String cause) {
         if (!stopped.getAndSet(true)) {
             report.addNote("The run stopped early, because " + cause);
         }
@@ -240,7 +262,7 @@ public final class TckRun {
 
     /** Returns the reason why no further check may start, if there is one. */
     public Optional<String> stopReason() {
-        return stopped.get() ? Optional.of("the run stopped at a time limit") : Optional.empty();
+        return stopped.get() ? Optional.of("the run stopped early") : Optional.empty();
     }
 
     public Suite suite() {
@@ -282,7 +304,14 @@ public final class TckRun {
         }
         long from = System.nanoTime();
         CheckExecution execution = new CheckExecution(ctx, CheckExecution.limitOf(check, ctx));
+        progress.began(check);
         Ending ending = execution.run(body);
+        progress.ended(check);
+        if (isExiting()) {
+            // Other shutdown hooks close the clients and the servers, so this result says nothing about the lock.
+            stop(EXIT);
+            throw new TestAbortedException(EXIT);
+        }
         Throwable failure = ending.failure();
         if (failure instanceof TimeLimit.Exceeded) {
             if (ctx.clock().isVirtual() || (check.isExclusive() && !execution.hasRestoredServers())) {
@@ -408,19 +437,63 @@ public final class TckRun {
     /** Closes the harnesses, writes the report, and fails if any check has no result. */
     public void close() {
         Exception closeFailure = harnesses == null ? null : harnesses.closeAll();
+        List<String> missing = selected.stream()
+                // A run that has stopped has already failed.
+                .filter(check -> report.result(check) == null && !stopped.get())
+                .map(check -> check.family() + "." + check.name() + " (" + whyMissing(check) + ")")
+                .toList();
+        Path written = writeReport();
+        detach();
+        if (!missing.isEmpty()) {
+            throw new AssertionError("%d of %d checks of %s did not run, which is not allowed; the report is %s:\n  %s"
+                    .formatted(
+                            missing.size(), suite.checks().size(), testClass, written, String.join("\n  ", missing)));
+        }
+        if (closeFailure != null) {
+            throw new AssertionError("the harness could not be closed: " + closeFailure, closeFailure);
+        }
+    }
+
+    /** Ends the run's logging, its progress output and its wait for the JVM's exit. Idempotent. */
+    void detach() {
+        progress.stop();
         if (log != null) {
             log.close();
+            log = null;
         }
-        List<String> missing = new ArrayList<>();
+        if (!isExiting()) {
+            Runtime.getRuntime().removeShutdownHook(exitHook);
+        }
+    }
+
+    private static boolean isExiting() {
+        try {
+            return Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
+        } catch (IllegalStateException e) {
+            return true;
+        }
+    }
+
+    private void reportExit() {
+        stop(EXIT);
+        progress.stop();
+        int finished = report.results().size() - report.count(CheckResult.Outcome.MISSING);
+        System.err.println("The TCK was stopped after %d of %d checks. Its incomplete report is %s"
+                .formatted(finished, plannedChecks(), writeReport().toAbsolutePath()));
+    }
+
+    private String whyMissing(Check check) {
+        return notStarted.getOrDefault(check, stopReason().orElse("hidden, filtered or never reached"));
+    }
+
+    /** Writes only once, because an exiting JVM could halt in the middle of a second write. */
+    private synchronized Path writeReport() {
+        if (page != null) {
+            return page;
+        }
         for (Check check : suite.checks()) {
             if (report.result(check) == null) {
-                String reason =
-                        notStarted.getOrDefault(check, stopReason().orElse("hidden, filtered or never reached"));
-                report.add(check, new CheckResult(CheckResult.Outcome.MISSING, null, reason, 0));
-                // A run that has stopped has already failed.
-                if (selected.contains(check) && !stopped.get()) {
-                    missing.add(check.family() + "." + check.name() + " (" + reason + ")");
-                }
+                report.add(check, new CheckResult(CheckResult.Outcome.MISSING, null, whyMissing(check), 0));
             }
         }
         // The report already has a note for a problem that has failed a check.
@@ -429,14 +502,8 @@ public final class TckRun {
                 .filter(problem -> report.failures().stream()
                         .noneMatch(f -> f.result().detail().equals(problem)))
                 .ifPresent(problem -> report.addNote("The TCK measured that " + problem + "."));
-        report.setDuration((System.nanoTime() - startedAt) / 1_000_000);
-        Path page = report.write(directory());
-        if (!missing.isEmpty()) {
-            throw new AssertionError("%d of %d checks of %s did not run, which is not allowed; the report is %s:\n  %s"
-                    .formatted(missing.size(), suite.checks().size(), testClass, page, String.join("\n  ", missing)));
-        }
-        if (closeFailure != null) {
-            throw new AssertionError("the harness could not be closed: " + closeFailure, closeFailure);
-        }
+        report.setDuration(progress.elapsed().toMillis());
+        page = report.write(directory());
+        return page;
     }
 }

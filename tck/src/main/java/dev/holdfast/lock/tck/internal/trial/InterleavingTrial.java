@@ -433,11 +433,9 @@ public final class InterleavingTrial {
             }
             watch(second);
             witness.assertBusy(modes.holder(ctx.request(name)), twoHolders);
-            long from = ctx.now();
             ReleaseOutcome outcome = rival.release(second);
-            boolean stalled = outcome == ReleaseOutcome.UNKNOWN && rival.mayHaveTimedOut(from);
             assertTrue(
-                    outcome == ReleaseOutcome.RELEASED || stalled || Leases.hasExpired(ctx, second),
+                    outcome != ReleaseOutcome.NOT_HELD || Leases.hasExpired(ctx, second),
                     "the servers no longer kept the lock for %s: its release reported %s",
                     rival,
                     outcome);

@@ -1,9 +1,11 @@
 package dev.holdfast.lock.tck.internal.trial;
 
+import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
+import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
@@ -123,5 +125,15 @@ public final class Processes {
                 process.finishLoop(x, Duration.ofSeconds(60));
             }
         }
+    }
+
+    /** Releases the lock, and returns the outcome. An unknown outcome ends the check without a result. */
+    public static String release(TakerProcess process, String name) throws Exception {
+        String outcome = process.release(name);
+        assertConclusive(
+                !outcome.equals(ReleaseOutcome.UNKNOWN.toString()),
+                "the outcome of the release of %s in the other process is unknown",
+                name);
+        return outcome;
     }
 }

@@ -3,6 +3,7 @@ package dev.holdfast.lock.tck.internal.trial;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConclusive;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertEquals;
 import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertTrue;
+import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
@@ -26,6 +27,9 @@ import java.util.Optional;
 public final class StaleHolder {
     /** Allows for a lock that rounds its lease up. */
     private static final Duration TWIN_WAIT = Duration.ofSeconds(5);
+
+    /** Outlasts the usual pause between a library's attempts to reconnect. */
+    private static final Duration RECONNECT_WAIT = Duration.ofSeconds(3);
 
     /** Who holds the lock when the stale holder acts. */
     public enum Next {
@@ -57,6 +61,9 @@ public final class StaleHolder {
     public void release(Next next, TestClient witness) throws Exception {
         Lease stale = acquire(next);
         Optional<Lease> held = replace(next);
+        if (held.isPresent() && next == Next.RIVAL && ctx.isAdapter() && ctx.tellsHolders()) {
+            assertDoesNotRegain(stale, held.get());
+        }
         if (held.isPresent()) {
             beginStaleCall(ctx, name, Condition.STALE_UNLOCK);
             assertEquals(client + "'s release of its lost lease", ReleaseOutcome.NOT_HELD, client.release(stale));
@@ -66,6 +73,20 @@ public final class StaleHolder {
                     () -> LeaseProbe.assertExcludes(ctx, held.get(), witness, cause));
             assertKept(held.get(), next, witness, cause);
             ctx.conditions().trialPassed(name);
+        }
+    }
+
+    /** A library may report its lock as held again when it has reconnected, without asking the server. */
+    private void assertDoesNotRegain(Lease stale, Lease held) throws InterruptedException {
+        // The later probes must still fit into a constant lease.
+        Duration period = ctx.hasConstantLease() ? ctx.lease().dividedBy(4) : RECONNECT_WAIT;
+        long from = ctx.now();
+        while (ctx.since(from).compareTo(period) < 0) {
+            if (client.regained(stale).isPresent()) {
+                assertConclusive(held.isHeld(), "%s regained %s after the lease of %s had ended", client, name, rival);
+                throw failure("%s had lost %s, but holds it again after reconnecting, beside %s", client, name, rival);
+            }
+            ctx.sleep(InterleavingTrial.SETTLE);
         }
     }
 
