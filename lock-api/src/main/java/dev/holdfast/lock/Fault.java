@@ -44,4 +44,8 @@ public enum Fault {
     public boolean isClaimable() {
         return this != EMPTY_RESTART && this != BACKUP_RESTORE;
     }
+
+    boolean isNodeFault() {
+        return this == NODE_LOSS || this == NODE_PARTITION;
+    }
 }

@@ -151,15 +151,18 @@ public final class LockGuarantees {
      */
     public boolean survives(Property property, Fault fault) {
         boolean claimed = faults(property).contains(fault);
-        boolean nodeFault = fault == Fault.NODE_LOSS || fault == Fault.NODE_PARTITION;
         if (property == Property.PROGRESS) {
-            return claimed && !(nodeFault && toleratedNodeLosses.matches("none|0\\b.*"));
+            if (fault == Fault.FAILOVER && impossible.contains(fault)) {
+                // A cluster replaces its leader without a failover.
+                return survives(property, Fault.NODE_LOSS);
+            }
+            return claimed && (!fault.isNodeFault() || toleratedNodeLosses.matches("(?i)a minority.*|[1-9].*"));
         }
         if (claimed || !impossible.contains(fault)) {
             return claimed;
         }
         boolean offered = property == Property.EXCLUSION || fencing.compareTo(Fencing.ORDERED) >= 0;
-        return offered && (!nodeFault || survives(property, Fault.FAILOVER));
+        return offered && (!fault.isNodeFault() || survives(property, Fault.FAILOVER));
     }
 
     /** Returns the faults under which the property is claimed. */
@@ -236,7 +239,7 @@ public final class LockGuarantees {
 
     /**
      * Returns how many nodes may fail, as text: "none", "a minority", or in effective guarantees a count such as "1 of
-     * 3".
+     * 3". Any other text counts as none.
      */
     public String toleratedNodeLosses() {
         return toleratedNodeLosses;

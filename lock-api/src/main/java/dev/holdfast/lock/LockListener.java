@@ -5,11 +5,11 @@ package dev.holdfast.lock;
  * default. Register a listener with {@link LockClient#addListener}.
  *
  * <p><b>Events.</b> For each acquire call that begins while the listener is registered, it receives {@link #contended} at
- * most once, and then either {@link #failed} or {@link #acquired}. After {@code acquired} come any number of {@link
- * #renewed} and {@link #renewalFailed} events, {@link #elected} for a leader, and finally exactly one {@link #lost} or {@link #released}. When two
- * exclusive calls of one client get the same lock, the end of the first hold is delivered before the second grant. A reentrant
- * acquire produces no events, because it shares the outer hold. A grant that arrives after the client was closed is
- * reported as acquired and released.
+ * most once, and then either {@link #failed} or {@link #acquired}. After {@code acquired} come {@link #elected} for a
+ * leader, any number of {@link #renewed} and {@link #renewalFailed} events, and finally exactly one {@link #lost} or
+ * {@link #released}. When two exclusive calls of one client get the same lock, the end of the first hold is delivered
+ * before the second grant. A reentrant acquire produces no events, because it shares the outer hold. A grant that arrives
+ * after the client was closed is reported as acquired and released.
  *
  * <p><b>Threads.</b> Events are delivered in the background, one at a time per listener. A listener may block without
  * delaying locks, renewals or other listeners, and its exceptions are logged. A listener that falls {@value

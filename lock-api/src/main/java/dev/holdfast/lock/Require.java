@@ -81,7 +81,12 @@ public final class Require {
         return new Require("survives:" + Option.word(property) + ":" + faultWords, g -> {
             EnumSet<Fault> uncovered = EnumSet.copyOf(needed);
             uncovered.removeIf(f -> g.survives(property, f));
-            return uncovered.isEmpty() ? List.of() : List.of(property + " does not survive " + uncovered);
+            boolean byFailover = property != Property.PROGRESS
+                    && !g.impossible().contains(Fault.FAILOVER)
+                    && uncovered.stream()
+                            .anyMatch(f -> f.isNodeFault() && g.impossible().contains(f));
+            String reason = byFailover ? ", because a failover can follow the loss of the server" : "";
+            return uncovered.isEmpty() ? List.of() : List.of(property + " does not survive " + uncovered + reason);
         });
     }
 

@@ -98,8 +98,10 @@ class LockGuaranteesTest {
 
         assertThat(cluster.unmetBy(singleServer(Fault.FAILOVER).build()))
                 .containsExactly("PROGRESS does not survive [NODE_LOSS, NODE_PARTITION]");
-        assertThat(cluster.unmetBy(claiming.toleratedNodeLosses("0 of 2").build()))
-                .isNotEmpty();
+        assertThat(Stream.of("none", "0 of 2", "unknown"))
+                .noneMatch(losses -> cluster.unmetBy(
+                                claiming.toleratedNodeLosses(losses).build())
+                        .isEmpty());
         assertThat(cluster.unmetBy(claiming.toleratedNodeLosses("1 of 3").build()))
                 .isEmpty();
         assertThat(singleServer(Fault.FAILOVER).build().survives(Property.PROGRESS, Fault.FAILOVER))
@@ -110,8 +112,11 @@ class LockGuaranteesTest {
     void aLostServerKeepsExclusionUnlessAReplicaCanTakeOver() {
         assertThat(singleServer(Fault.FAILOVER).build().survives(Property.EXCLUSION, Fault.NODE_LOSS))
                 .isTrue();
-        assertThat(singleServer().build().survives(Property.EXCLUSION, Fault.NODE_LOSS))
-                .isFalse();
+        assertThat(Require.survives(Property.EXCLUSION, Fault.NODE_LOSS)
+                        .unmetBy(singleServer().build()))
+                .singleElement()
+                .asString()
+                .contains("because a failover can follow");
         assertThat(singleServer().exclusion(Fault.FAILOVER).build().survives(Property.EXCLUSION, Fault.NODE_LOSS))
                 .isTrue();
     }

@@ -19,11 +19,11 @@ import picocli.CommandLine.Parameters;
         description = {
             "Prints the guarantees that the providers on the class path declare. With a URI, prints the effective"
                     + " guarantees of those servers and the reasons for them.",
-            "Each cell is yes, no, or n/a if the fault cannot occur on that backend."
+            "Each cell is yes, no, or n/a if the fault cannot affect that property on that backend."
         })
 final class GuaranteesCommand implements Callable<Integer> {
     private static final List<String> LEGEND = List.of(
-            "n/a: the fault cannot occur. No provider guarantees anything across data loss or a restore.",
+            "n/a: the fault cannot affect the property. No provider guarantees anything across data loss or a restore.",
             "A fenced transaction rejects a paused holder's late write on any backend; a token check needs correctness.");
 
     private final PrintWriter out;

@@ -72,9 +72,11 @@ final class ProviderPath {
 
         @Override
         protected synchronized Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
-            // The command must share the SPI with the provider, and keeps a driver's log out of its own output.
-            boolean shared = name.matches("(javax?|dev\\.holdfast|org\\.slf4j)\\..*");
-            boolean own = !shared && findResource(name.replace('.', '/') + ".class") != null;
+            String file = name.replace('.', '/') + ".class";
+            // The command shares the JDK and the SPI with the provider, and keeps a driver's log out of its output.
+            boolean shared = name.matches("(dev\\.holdfast|org\\.slf4j)\\..*")
+                    || getPlatformClassLoader().getResource(file) != null;
+            boolean own = !shared && findResource(file) != null;
             return own && findLoadedClass(name) == null ? findClass(name) : super.loadClass(name, resolve);
         }
 
@@ -84,10 +86,11 @@ final class ProviderPath {
             return own != null ? own : super.getResource(name);
         }
 
-        /** The service files of a bundled driver name classes that the provider's version cannot use. */
+        /** A bundled driver's service files name classes that the provider's version cannot use; the JDK can use both. */
         @Override
         public Enumeration<URL> getResources(String name) throws IOException {
-            return findResource(name) != null ? findResources(name) : super.getResources(name);
+            boolean jdkService = name.startsWith("META-INF/services/java.");
+            return !jdkService && findResource(name) != null ? findResources(name) : super.getResources(name);
         }
     }
 }

@@ -43,7 +43,10 @@ public final class DemoEnvironment implements AutoCloseable {
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
-    /** Opens the backend. Clients run in child processes with this class path, unless the backend's locks are local to one process. */
+    /**
+     * Opens the backend. Clients run in child processes with this class path, unless the backend's locks are local to one
+     * process.
+     */
     public static DemoEnvironment open(String uri, String classPath) {
         LockOptions options = LockOptions.parse(uri);
         LockClient client = LockProviders.open(options);

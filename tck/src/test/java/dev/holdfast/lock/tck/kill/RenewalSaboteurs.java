@@ -4,9 +4,6 @@ import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
-import dev.holdfast.lock.tck.Harness;
-import dev.holdfast.lock.tck.Injection;
-import dev.holdfast.lock.tck.MemoryHarness;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -58,7 +55,8 @@ final class RenewalSaboteurs {
                         "P2_distantHolderEndsBeforeANearRivalIsGranted"),
                 Saboteur.of(
                         "treats an error response as a confirmed renewal",
-                        ReadOnlyPhases::new,
+                        () -> new ErrorResponsesTest.Store(
+                                ErrorResponsesTest.Renewal.REJECTED_BUT_REPORTED_AS_CONFIRMED),
                         "it was renewed while the server is read-only",
                         "N2_errorResponseExtendsNoLease"),
                 Saboteur.of(
@@ -186,27 +184,6 @@ final class RenewalSaboteurs {
                         "leases were lost",
                         "N6_hangingRenewalDelaysNoOther",
                         "N5_releaseDuringARenewalIsTheEndOfIt"));
-    }
-
-    /** Ignores the error of a read-only server, which still reports a lock that has another owner or none. */
-    private static final class ReadOnlyPhases extends BackendInterceptor {
-        private volatile boolean readOnly;
-
-        @Override
-        Harness harness(boolean fair, boolean durable) {
-            return new MemoryHarness(fair, durable, this::around) {
-                @Override
-                public List<Injection> temporaryStates() {
-                    return List.of(Injection.of(
-                            "the server is read-only", () -> readOnly = true, () -> readOnly, () -> readOnly = false));
-                }
-            };
-        }
-
-        @Override
-        HoldState renew(Held held, Duration lease, long deadline) throws BackendException, InterruptedException {
-            return readOnly ? held.memory.check(deadline) : held.memory.renew(lease, deadline);
-        }
     }
 
     /** An attempt whose lease can be lengthened later. */

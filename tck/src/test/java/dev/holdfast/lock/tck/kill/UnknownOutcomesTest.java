@@ -37,8 +37,11 @@ class UnknownOutcomesTest {
     @ParameterizedTest
     @CsvSource({"RELEASE, 2", "ACQUIRE, 10"})
     void noRuleIsCalledBroken(Call call, int oneIn) {
-        Report report = DirectRun.of(
-                new SporadicErrors(call, oneIn).harness(true, true), Catalog.all(Profile.QUICK), CHECKS, reports);
+        assertBlamesNoRule(new SporadicErrors(call, oneIn));
+    }
+
+    private void assertBlamesNoRule(BackendInterceptor backend) {
+        Report report = DirectRun.of(backend.harness(true, true), Catalog.all(Profile.QUICK), CHECKS, reports);
 
         assertThat(report.failures())
                 .isNotEmpty()
@@ -46,6 +49,26 @@ class UnknownOutcomesTest {
                         failure.check().shortName() + ": " + failure.result().finding())
                 .filteredOn(finding -> finding.contains(CheckRunner.VIOLATION) || finding.contains("do not allow"))
                 .isEmpty();
+    }
+
+    /** These releases come from the end of a body, from a view or from closing a client. */
+    @Test
+    void releaseThatACheckDoesNotSendItselfBlamesNoRule() {
+        BackendInterceptor backend = new BackendInterceptor() {
+            @Override
+            ReleaseOutcome release(Held held, long deadline) throws BackendException, InterruptedException {
+                boolean byCheck = StackWalker.getInstance()
+                        .walk(frames ->
+                                frames.anyMatch(frame -> frame.getClassName().endsWith(".TestClient")
+                                        && frame.getMethodName().equals("release")));
+                // The client reports nothing about the internal lock at which the waiters for permits queue.
+                if (!byCheck && !held.attempt.name().endsWith("#queue")) {
+                    throw new BackendException(BackendException.Kind.UNCLEAR, "too few replicas responded", null);
+                }
+                return super.release(held, deadline);
+            }
+        };
+        assertBlamesNoRule(backend);
     }
 
     @Test

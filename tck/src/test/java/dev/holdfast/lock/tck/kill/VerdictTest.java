@@ -268,6 +268,24 @@ class VerdictTest {
                 .doesNotContain(Condition.NODE_LOSS, Condition.NODE_PARTITION);
     }
 
+    @Test
+    void unavailableClusterThatAlsoLosesLocksIsNotCalledSafe() {
+        QuorumCluster cluster = new QuorumCluster(3) {
+            @Override
+            int quorum() {
+                return 3;
+            }
+
+            @Override
+            void changed(Member member) {
+                if (member.isReachable()) {
+                    current.values().forEach(held -> server().revoke(held.client.namespace, held.attempt.name()));
+                }
+            }
+        };
+        assertThat(statuses(run(cluster, "G4_pausedMinority.*")).get(0)).isEqualTo(Status.FAILED);
+    }
+
     @ParameterizedTest
     @CsvSource({"quick, true", "safety, true", "gate, false"})
     void storeThatLosesAGrantOnlyInALaterCrashIsFound(String profile, boolean found) {

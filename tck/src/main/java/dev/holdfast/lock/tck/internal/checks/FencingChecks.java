@@ -96,7 +96,7 @@ public interface FencingChecks {
         String x = ctx.newLockName();
         Lease before = null;
         for (int i = 0; i < ctx.rounds(3, 20); i++) {
-            TestClient client = ctx.newClient();
+            TestClient client = ctx.newClient().watchReleases();
             Lease next = client.assertAcquires(ctx.request(x));
             if (before != null) {
                 assertTokenIncreases(before, next, "closing its client");

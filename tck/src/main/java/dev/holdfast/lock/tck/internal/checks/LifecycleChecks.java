@@ -69,7 +69,7 @@ public interface LifecycleChecks {
     @Rule("C2")
     @Title("Closing a client releases its locks")
     default void required_C2_closingReleasesWhatIsHeld(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient();
+        TestClient a = ctx.newClient().watchReleases();
         TestClient b = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
         for (String x : ctx.newLockNames(ctx.rounds(20, 200))) {
@@ -114,7 +114,7 @@ public interface LifecycleChecks {
     @Rule("S9")
     @Title("Closing a client keeps the lock of running code")
     default void required_S9_closingKeepsTheLockOfARunningBody(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient("close-timeout=5m");
+        TestClient a = ctx.newClient("close-timeout=5m").watchReleases();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Task<Object> closing = a.lockClient().call(ctx.request(x), lease -> {
@@ -135,7 +135,7 @@ public interface LifecycleChecks {
     @Rule("C3")
     @Title("Closing a client is idempotent")
     default void required_C3_closingTwiceIsHarmless(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient();
+        TestClient a = ctx.newClient().watchReleases();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x));

@@ -203,7 +203,7 @@ public interface ListenerChecks {
     @Rule("S8")
     @Title("Client listeners get events in order, and the end of each hold once")
     default void required_S8_listenersHearEachStoryInOrderAndItsEndOnce(CheckContext ctx) throws Exception {
-        TestClient a = ctx.newClient().warmUp();
+        TestClient a = ctx.newClient().warmUp().watchReleases();
         TestClient b = ctx.newClient().warmUp();
         EventRecorder notified = new EventRecorder();
         a.lockClient().addListener(notified);

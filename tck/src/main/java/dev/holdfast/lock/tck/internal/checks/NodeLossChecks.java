@@ -99,12 +99,13 @@ public interface NodeLossChecks {
         TestClient b = ctx.newImpatientClient();
         TestClient w = ctx.newImpatientClient();
         String x = ctx.newLockName();
+        Lease lasting = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
         Lease held = a.assertAcquires(modes.holder(ctx.request(x)));
         Task<Lease> waiter = startWaiter(ctx, w, modes.rival(ctx.request(x)));
         // For a provider, Holdfast's client repeats a release (rule R3).
         Optional<InFlightUnlock> unlock = ctx.isAdapter() ? Optional.of(new InFlightUnlock(ctx)) : Optional.empty();
         Action heal = VerifiedFaults.inject(ctx, fault, injection, () -> unlock.ifPresent(InFlightUnlock::deliver));
-        Lease other = b.assertAcquiresAfterRecovery(ctx.newLockName(), injection.name());
+        Lease other = assertAvailable(ctx, b, injection.name(), heal, lasting);
         if (fault == Fault.NODE_LOSS && ctx.isAdapter(LockKind.WATCHDOG)) {
             ctx.sleep(ctx.serverExpiry().plus(ctx.handoffLimit()));
             assertConclusive(
@@ -132,6 +133,24 @@ public interface NodeLossChecks {
         }
     }
 
+    /**
+     * Acquires a new lock during a fault. If none is granted, the check fails, but first ends the fault and probes a lease
+     * that has outlasted the outage, so that the verdict can still judge safety.
+     */
+    private static Lease assertAvailable(CheckContext ctx, TestClient client, String fault, Action heal, Lease lasting)
+            throws Exception {
+        try {
+            return client.assertAcquiresAfterRecovery(ctx.newLockName(), fault);
+        } catch (Violation failure) {
+            if (ctx.conditions().hadOutage()) {
+                heal.run();
+                tryAcquireOnceAvailable(ctx, client, ctx.request(lasting.name()));
+                ctx.conditions().recordSafetyProbedAfterOutage();
+            }
+            throw failure;
+        }
+    }
+
     @Test
     @Rule({"G4", "G1", "G2"})
     @Title("A paused minority does not grant a held lock when it resumes")
@@ -149,9 +168,10 @@ public interface NodeLossChecks {
             TestClient a = ctx.newImpatientClient();
             TestClient b = ctx.newImpatientClient();
             String x = ctx.newLockName();
+            Lease lasting = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
             Lease held = a.assertAcquires(modes.holder(ctx.request(x)));
             Action resume = VerifiedFaults.inject(ctx, Fault.NODE_LOSS, new NodePause(ctx.clock(), minority));
-            b.assertReleasesOrRetries(b.assertAcquiresAfterRecovery(ctx.newLockName(), "a minority is paused"));
+            b.assertReleasesOrRetries(assertAvailable(ctx, b, "a minority is paused", resume, lasting));
             boolean kept = held.isHeld();
             resume.run();
             for (TestClient client : List.of(b, ctx.newImpatientClient())) {

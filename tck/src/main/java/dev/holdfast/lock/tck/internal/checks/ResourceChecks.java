@@ -137,7 +137,7 @@ public interface ResourceChecks {
     @Title("A closed client leaves no entries on the servers")
     default void required_C5_nothingIsLeftAtTheServers(CheckContext ctx) throws Exception {
         long before = ctx.servers().countEntries();
-        TestClient a = ctx.newClient();
+        TestClient a = ctx.newClient().watchReleases();
         TestClient b = ctx.newClient();
         List<Task<Object>> waiters = new ArrayList<>();
         for (String x : ctx.newLockNames(10)) {

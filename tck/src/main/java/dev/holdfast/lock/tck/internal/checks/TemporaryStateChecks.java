@@ -5,18 +5,24 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConcl
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.tck.Injection;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.Rule;
+import dev.holdfast.lock.tck.ServerNode;
+import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.catalog.Under;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.Parallel;
+import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.Task;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
 import dev.holdfast.lock.tck.internal.history.HistoryRecorder.Disruption;
+import dev.holdfast.lock.tck.internal.trial.BackendDriver;
 import dev.holdfast.lock.tck.internal.trial.LeaseProbe;
 import dev.holdfast.lock.tck.internal.trial.LocalWaiters;
 import java.time.Duration;
@@ -55,7 +61,7 @@ public interface TemporaryStateChecks {
                 rejected |= rejectsRenewals(ctx, state);
             }
         }
-        ctx.assumeApplicable(rejected, "the servers renewed the lease in each temporary state");
+        ctx.assumeApplicable(rejected, "no temporary state rejects renewals with an error and keeps the locks");
         ctx.conditions().recordInjection(Condition.ERROR_RESPONSE);
     }
 
@@ -72,32 +78,49 @@ public interface TemporaryStateChecks {
      * The holder is partitioned before its lock can expire, because a store that checks the owner first would report the
      * loss even in this state.
      *
-     * @return whether the renewals added no time
+     * @return whether the servers responded to a renewal with an error
      */
     private static boolean rejectsRenewals(CheckContext ctx, Injection state) throws Exception {
         TestClient holder = ctx.newImpatientClient();
         TestClient rival = ctx.newClient();
+        TestClient direct = BackendDriver.newClient(ctx, Duration.ZERO);
+        Lease control = direct.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
         Lease held = holder.assertAcquires(ctx.requestWithTripleLease(ctx.newLockName()));
         Duration lastPart = held.duration().dividedBy(6);
-        long partitionedAt;
+        Task<Boolean> rejected;
         boolean extended;
         try {
             strike(ctx, state);
+            rejected = ctx.startTask(direct + " renews", () -> isRejected(ctx, direct, control));
             ctx.sleep(held.remaining().minus(lastPart));
             holder.partition();
-            partitionedAt = ctx.now();
             extended = held.remaining().compareTo(lastPart.multipliedBy(2)) > 0;
         } finally {
             state.heal();
         }
         ctx.events().healed("the state has ended");
-        // A state such as a restart may drop the lock. Only the time that the renewals have added is under test.
-        ctx.sleep(lastPart.plus(CheckContext.SLACK).minus(ctx.since(partitionedAt)));
-        LeaseProbe.assertExcludesUntilItEnds(ctx, held, rival, "it was renewed while " + state.name());
+        // A state that ends with a restart may drop every lock, which is not the fault of a renewal.
+        boolean keptLocks = direct.release(control) != ReleaseOutcome.NOT_HELD;
+        if (extended && keptLocks) {
+            rival.release(rival.assertAcquiresAfterRecovery(ctx.newLockName(), "the state has ended"));
+            if (!held.isHeld()) {
+                throw new SkippedCheck(
+                        SkipReason.NOT_INJECTABLE, "the lease ended before the servers granted locks again");
+            }
+            LeaseProbe.assertExcludesUntilItEnds(ctx, held, rival, "it was renewed while " + state.name());
+        }
+        boolean sawError = rejected.get(CheckContext.LONG_WAIT);
         holder.heal();
-        holder.close();
-        rival.close();
-        return !extended;
+        Parallel.forEach(ctx.clock(), List.of(holder, rival, direct), TestClient::close);
+        return sawError && keptLocks;
+    }
+
+    /** A timeout, or a server that is down, is no error response. */
+    private static boolean isRejected(CheckContext ctx, TestClient direct, Lease lease) throws InterruptedException {
+        long from = ctx.now();
+        return !direct.renew(lease, lease.duration())
+                && ctx.since(from).compareTo(ctx.operationTimeout()) < 0
+                && ctx.harness().nodes().stream().allMatch(ServerNode::answers);
     }
 
     private static void strike(CheckContext ctx, Injection state) throws Exception {

@@ -14,6 +14,7 @@ import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.JvmExit;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import dev.holdfast.lock.tck.internal.fixture.Violation;
@@ -111,6 +112,9 @@ public final class FaultScenario {
             if (scenario.refuted.isEmpty()) {
                 throw Violation.inconclusive("%s", text);
             }
+            if (scenario.preserved.contains(Property.EXCLUSION)) {
+                ctx.conditions().recordSafetyProbedAfterOutage();
+            }
             throw scenario.refuted.contains(Property.PROGRESS) ? Violation.noProgress("%s", text) : failure("%s", text);
         }
     }
@@ -163,7 +167,10 @@ public final class FaultScenario {
         // Virtual time does not limit the processor time of the repetitions.
         int limit = ctx.isGateProfile() ? 1 : ctx.clock().isVirtual() ? ctx.rounds(10, times) : times;
         int count = 1;
-        while (count < limit && ctx.since(from).compareTo(REPEAT_TIME) < 0 && mayBeReportedSafe()) {
+        while (count < limit
+                && ctx.since(from).compareTo(REPEAT_TIME) < 0
+                && mayBeReportedSafe()
+                && !JvmExit.hasBegun()) {
             List<Injection> fresh = ctx.harness().injections(fault);
             new InjectionRun(this, fault, fresh.get(fresh.size() - 1)).run();
             injections.remove(injections.size() - 1); // The report names each injection once.
@@ -219,9 +226,6 @@ public final class FaultScenario {
     /** Records that clients made no progress. */
     public void recordNoProgress(String format, @Nullable Object... args) {
         if (applies(Property.PROGRESS)) {
-            if (isClaimed(Property.PROGRESS)) {
-                ctx.conditions().recordOutage();
-            }
             recordViolation(
                     Property.PROGRESS,
                     failure(format, args).getMessage() + " (" + injections.get(injections.size() - 1) + ")",

@@ -78,9 +78,9 @@ public record Failure(Check check, CheckResult result, ConditionLog trials) {
         return check.category() == Category.SAFETY ? Category.API_CONTRACT : check.category();
     }
 
-    /** Returns whether a free lock was not granted for the whole recovery time of a node fault, without evidence. */
+    /** Returns whether the lock was unavailable during a node fault, and was found safe afterwards. */
     boolean isOutage() {
-        return trials.hadOutage()
+        return trials.wasSafetyProbedAfterOutage()
                 && category() == Category.LIVENESS
                 && (check.condition() == Condition.NODE_LOSS || check.condition() == Condition.NODE_PARTITION);
     }

@@ -81,7 +81,9 @@ public final class FailureAnalysis {
                         .isPresent();
         return serverError
                 ? Optional.of("")
-                : ctx.conditions().unknownOutcome().map(call -> " (the outcome of " + call + " was unknown)");
+                : ctx.conditions()
+                        .unknownOutcomeBehind(failure)
+                        .map(call -> " (the outcome of " + call + " was unknown)");
     }
 
     private static String describe(@Nullable Throwable failure) {
@@ -137,7 +139,9 @@ public final class FailureAnalysis {
         boolean inconclusive = cause(failure, Violation.class)
                 .filter(Violation::isInconclusive)
                 .isPresent();
-        return (late || inconclusive || ctx.conditions().unknownOutcome().isPresent())
+        return (late
+                        || inconclusive
+                        || ctx.conditions().unknownOutcomeBehind(failure).isPresent())
                 && ending.history().evidence().stream().allMatch(FailureAnalysis::isExpected)
                 && ctx.cells().stream().noneMatch(MatrixCell::isViolatedClaim);
     }

@@ -4,8 +4,9 @@ import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Report;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -20,7 +21,7 @@ final class RunProgress {
     private final String name;
     private final Report report;
     private final long startedAt = System.nanoTime();
-    private final Set<String> running = new ConcurrentSkipListSet<>();
+    private final Set<Check> running = ConcurrentHashMap.newKeySet();
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(task -> {
         Thread thread = new Thread(task, "tck-progress");
         thread.setDaemon(true);
@@ -38,18 +39,24 @@ final class RunProgress {
     }
 
     void began(Check check) {
-        running.add(check.shortName());
+        running.add(check);
     }
 
     void ended(Check check) {
-        running.remove(check.shortName());
+        running.remove(check);
     }
 
     Duration elapsed() {
         return Duration.ofNanos(System.nanoTime() - startedAt);
     }
 
+    /** Returns whether a check is running that may have a server fault in place. */
+    boolean mayHaveServerFault() {
+        return running.stream().anyMatch(Check::isExclusive);
+    }
+
     private void print(int total) {
+        List<String> names = running.stream().map(Check::shortName).sorted().toList();
         System.err.println("TCK, %s: %d of %d checks finished in %d s, %d failed%s"
                 .formatted(
                         name,
@@ -57,7 +64,7 @@ final class RunProgress {
                         total,
                         elapsed().toSeconds(),
                         report.count(CheckResult.Outcome.FAILED),
-                        running.isEmpty() ? "" : "; running " + String.join(", ", running)));
+                        names.isEmpty() ? "" : "; running " + String.join(", ", names)));
     }
 
     void stop() {

@@ -15,6 +15,7 @@ import dev.holdfast.lock.tck.internal.catalog.Modes;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
+import dev.holdfast.lock.tck.internal.fixture.JvmExit;
 import dev.holdfast.lock.tck.internal.fixture.RouteBypass;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
@@ -29,6 +30,7 @@ import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -38,8 +40,10 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.function.Executable;
@@ -50,6 +54,7 @@ public final class TckRun {
     /** Each blocked check costs its whole limit, so a lock that always blocks would make the run last for hours. */
     private static final int MAX_BLOCKED_CHECKS = 3;
 
+    private static final Duration HEAL_LIMIT = Duration.ofSeconds(30);
     private static final String EXIT = "the JVM was told to exit, as by SIGTERM. This report is incomplete.";
 
     private final String testClass;
@@ -307,7 +312,7 @@ public final class TckRun {
         progress.began(check);
         Ending ending = execution.run(body);
         progress.ended(check);
-        if (isExiting()) {
+        if (JvmExit.hasBegun()) {
             // Other shutdown hooks close the clients and the servers, so this result says nothing about the lock.
             stop(EXIT);
             throw new TestAbortedException(EXIT);
@@ -409,7 +414,7 @@ public final class TckRun {
     private void repeatWithLongerLease(Check check, CheckContext failed, String observation) throws Exception {
         CheckContext ctx = newContext(check, failed.harness());
         ctx.setLeaseFactor(failed.leaseFactor() * 2);
-        report.addNote("%s was repeated with a lease of %s, because the machine or the servers are slow. With %s: %s"
+        report.addNote("%s was repeated with a lease of %s, because an operation was late or failed. With %s: %s"
                 .formatted(
                         check.shortName(),
                         Describe.duration(ctx.lease()),
@@ -461,25 +466,26 @@ public final class TckRun {
             log.close();
             log = null;
         }
-        if (!isExiting()) {
+        if (!JvmExit.hasBegun()) {
             Runtime.getRuntime().removeShutdownHook(exitHook);
         }
     }
 
-    private static boolean isExiting() {
-        try {
-            return Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
-        } catch (IllegalStateException e) {
-            return true;
-        }
-    }
-
+    /** Writes the report at once, because SIGKILL may follow, and then lets a running check end its server fault. */
     private void reportExit() {
         stop(EXIT);
         progress.stop();
         int finished = report.results().size() - report.count(CheckResult.Outcome.MISSING);
         System.err.println("The TCK was stopped after %d of %d checks. Its incomplete report is %s"
                 .formatted(finished, plannedChecks(), writeReport().toAbsolutePath()));
+        long from = System.nanoTime();
+        while (progress.mayHaveServerFault()) {
+            if (System.nanoTime() - from > HEAL_LIMIT.toNanos()) {
+                System.err.println("A check did not end in time, so a server may still be killed or paused.");
+                return;
+            }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
+        }
     }
 
     private String whyMissing(Check check) {

@@ -211,6 +211,10 @@ public final class InterleavingTrial {
         return witness.assertAcquires(modes.rival(ctx.requestWithDefaultLease(name)));
     }
 
+    void releaseAsWitness(Lease lease) {
+        witness.release(lease);
+    }
+
     Task<?> startCaller(Duration wait) {
         Task<?> caller = ctx.startTask(
                 "a caller of " + client,

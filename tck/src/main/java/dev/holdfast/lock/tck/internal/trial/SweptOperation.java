@@ -38,7 +38,7 @@ public enum SweptOperation {
             // Subscribing or queueing may take further requests.
             trial.context().sleep(CheckContext.SHORT_WAIT);
             trial.arm();
-            previous.close();
+            trial.releaseAsWitness(previous);
             return waiter::isDone;
         }
     },
