@@ -167,7 +167,8 @@ public final class NemesisRun {
         Duration recovery = ctx.harness().recovery();
         ctx.timing()
                 .waitUntil("a client can be reopened under load", recovery, () -> last.tryOpen("operation-timeout=5s"));
-        LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName());
+        // If the release is not confirmed, the lock must expire before the check counts the remaining entries.
+        LockRequest request = ctx.requestWithTripleLease(ctx.newLockName());
         client.assertReleasesOrRetries(client.assertAcquiresAfterRecovery(request, "all faults have ended"));
         client.close();
     }
