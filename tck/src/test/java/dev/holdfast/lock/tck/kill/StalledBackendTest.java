@@ -169,7 +169,10 @@ class StalledBackendTest {
 
     @Test
     void gateRejectsAnUnconfirmedReleaseThatNoStallExplains() {
-        assertThat(withReleasesUnconfirmedAfter(Duration.ZERO).failures()).hasSize(2);
+        assertThat(withReleasesUnconfirmedAfter(Duration.ZERO).failures())
+                .as("an interleaving needs no confirmed release, and an error blames no rule")
+                .extracting(failure -> failure.label() + " " + failure.check().shortName())
+                .containsExactly("inconclusive R2_repeatedReleaseChangesNothing");
         assertThat(withReleasesUnconfirmedAfter(Duration.ofSeconds(3)).failures())
                 .as("the checks whose clients have used up their allowance")
                 .extracting(failure -> failure.check().shortName())

@@ -8,8 +8,6 @@ import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Profile;
-import dev.holdfast.lock.tck.internal.report.CheckResult;
-import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
@@ -69,27 +67,6 @@ class UnknownOutcomesTest {
             }
         };
         assertBlamesNoRule(backend);
-    }
-
-    @Test
-    void unknownOutcomeOfTheRivalsReleaseFailsNoInterleaving() {
-        BackendInterceptor unconfirmedReleases = new BackendInterceptor() {
-            @Override
-            ReleaseOutcome release(Held held, long deadline) throws BackendException, InterruptedException {
-                ReleaseOutcome outcome = super.release(held, deadline);
-                // Only the rival requests the default lease.
-                if (outcome == ReleaseOutcome.RELEASED && held.attempt.lease().toSeconds() == 30) {
-                    throw new BackendException(BackendException.Kind.UNCLEAR, "too few replicas responded", null);
-                }
-                return outcome;
-            }
-        };
-        Report report = DirectRun.of(
-                unconfirmedReleases.harness(true, true), Catalog.safety(), "G8_releaseRacesWithExpiry", reports);
-
-        assertThat(report.count(CheckResult.Outcome.PASSED))
-                .as(ConsoleSummary.of(report))
-                .isOne();
     }
 
     /** Half of the failed requests have taken effect. */
