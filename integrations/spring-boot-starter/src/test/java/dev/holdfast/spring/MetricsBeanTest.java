@@ -22,7 +22,7 @@ class MetricsBeanTest {
     static class Application {
         @Bean
         LockMetrics lockMetrics(LockClient locks) {
-            return LockMetrics.of(locks).groupedBy(name -> name.equals("outbox") ? "leader" : "other");
+            return LockMetrics.of(locks).groupedBy(name -> name.startsWith("sku:") ? "sku" : "other");
         }
     }
 
@@ -35,7 +35,7 @@ class MetricsBeanTest {
     }
 
     @Test
-    void theLeadersHoldAppearsOnlyUnderItsTag() {
+    void aHoldAppearsOnlyUnderItsTag() {
         new ApplicationContextRunner()
                 .withConfiguration(AutoConfigurations.of(
                         HoldfastAutoConfiguration.class,
@@ -45,16 +45,16 @@ class MetricsBeanTest {
                 .withPropertyValues("holdfast.uri=memory://metrics-bean")
                 .run(context -> {
                     MeterRegistry registry = context.getBean(MeterRegistry.class);
-                    try (Lease term = context.getBean(LockClient.class).acquire(LockRequest.of("outbox"))) {
+                    try (Lease lease = context.getBean(LockClient.class).acquire(LockRequest.of("sku:42"))) {
                         Wait.until(
-                                "the grant of " + term + " is counted",
+                                "the grant of " + lease + " is counted",
                                 () -> registry.find("holdfast.lock.acquire")
-                                                .tags("lock", "leader", "outcome", "acquired")
+                                                .tags("lock", "sku", "outcome", "acquired")
                                                 .timer()
                                         != null);
                         assertThat(registry.get("holdfast.lock.held.longest").timeGauges())
                                 .extracting(gauge -> gauge.getId().getTag("lock"))
-                                .containsExactly("leader");
+                                .containsExactly("sku");
                     }
                 });
     }
