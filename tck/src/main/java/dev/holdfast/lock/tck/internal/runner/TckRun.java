@@ -30,7 +30,6 @@ import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.FailureAnalysis.Ending;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -40,10 +39,8 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.function.Executable;
@@ -54,7 +51,6 @@ public final class TckRun {
     /** Each blocked check costs its whole limit, so a lock that always blocks would make the run last for hours. */
     private static final int MAX_BLOCKED_CHECKS = 3;
 
-    private static final Duration HEAL_LIMIT = Duration.ofSeconds(30);
     private static final String EXIT = "the JVM was told to exit, as by SIGTERM. This report is incomplete.";
 
     private final String testClass;
@@ -64,7 +60,7 @@ public final class TckRun {
     private final Function<MissingHook, SkipReason> skipReason;
     private final Report report;
     private final RunProgress progress;
-    private final Thread exitHook = new Thread(this::reportExit, "tck-report");
+    private final ExitHook exitHook;
 
     /** For each check whose body never started, the reason. */
     private final Map<Check, String> notStarted = new ConcurrentHashMap<>();
@@ -99,6 +95,7 @@ public final class TckRun {
         this.skipReason = skipReason;
         report = new Report(testClass, suite);
         progress = new RunProgress(testClass.replaceFirst("^([a-z0-9_]+\\.)+(?=[A-Z])", ""), report);
+        exitHook = new ExitHook(this::reportExit, progress::mayHaveServerFault);
         selected = suite.checks();
     }
 
@@ -163,7 +160,7 @@ public final class TckRun {
     private void begin() throws IOException {
         log = LibraryLog.divertTo(directory().resolve(testClass + ".log"));
         progress.start(plannedChecks());
-        Runtime.getRuntime().addShutdownHook(exitHook);
+        exitHook.install();
     }
 
     /** Opens the first harness and reads the provider's guarantees. */
@@ -466,26 +463,15 @@ public final class TckRun {
             log.close();
             log = null;
         }
-        if (!JvmExit.hasBegun()) {
-            Runtime.getRuntime().removeShutdownHook(exitHook);
-        }
+        exitHook.remove();
     }
 
-    /** Writes the report at once, because SIGKILL may follow, and then lets a running check end its server fault. */
     private void reportExit() {
         stop(EXIT);
         progress.stop();
         int finished = report.results().size() - report.count(CheckResult.Outcome.MISSING);
         System.err.println("The TCK was stopped after %d of %d checks. Its incomplete report is %s"
                 .formatted(finished, plannedChecks(), writeReport().toAbsolutePath()));
-        long from = System.nanoTime();
-        while (progress.mayHaveServerFault()) {
-            if (System.nanoTime() - from > HEAL_LIMIT.toNanos()) {
-                System.err.println("A check did not end in time, so a server may still be killed or paused.");
-                return;
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
-        }
     }
 
     private String whyMissing(Check check) {
