@@ -29,6 +29,7 @@ import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -249,15 +250,20 @@ class VerdictTest {
         assertThat(statuses(report)).containsExactly(Status.NOT_TESTED, Status.FAILED, Status.NOT_TESTED);
     }
 
+    private static class NeedsEveryNode extends QuorumCluster {
+        NeedsEveryNode() {
+            super(3);
+        }
+
+        @Override
+        int quorum() {
+            return 3;
+        }
+    }
+
     @Test
     void clusterThatGrantsNothingWithoutOneNodeIsSafeButUnavailable() {
-        QuorumCluster cluster = new QuorumCluster(3) {
-            @Override
-            int quorum() {
-                return 3;
-            }
-        };
-        Report report = DirectRun.of(cluster.harness(true, true), Catalog.safety(), ".*", reports);
+        Report report = DirectRun.of(new NeedsEveryNode().harness(true, true), Catalog.safety(), ".*", reports);
         assertThat(statuses(report))
                 .as(ConsoleSummary.of(report))
                 .containsExactly(Status.PASSED, Status.FAILED, Status.PASSED);
@@ -266,16 +272,24 @@ class VerdictTest {
                 .contains(", but unavailable if a minority of the nodes is down");
         assertThat(report.byCondition().with(ConditionResult.Status.NOT_TESTED))
                 .doesNotContain(Condition.NODE_LOSS, Condition.NODE_PARTITION);
+        assertThat(ConsoleSummary.of(report)).contains("G3 is broken").doesNotContain("G1 is broken");
+    }
+
+    @Test
+    void outageThatOutlastsEveryLeaseSaysNothingAboutSafety() {
+        QuorumCluster cluster = new NeedsEveryNode() {
+            @Override
+            Duration effectiveLease(Client client, Duration requested, boolean renewed) {
+                return Collections.min(List.of(requested, Duration.ofSeconds(5)));
+            }
+        };
+        Report report = run(cluster, "G4_minorityIsLost.*");
+        assertThat(report.headlines().get(0).detail()).contains("1 failed for another reason");
     }
 
     @Test
     void unavailableClusterThatAlsoLosesLocksIsNotCalledSafe() {
-        QuorumCluster cluster = new QuorumCluster(3) {
-            @Override
-            int quorum() {
-                return 3;
-            }
-
+        QuorumCluster cluster = new NeedsEveryNode() {
             @Override
             void changed(Member member) {
                 if (member.isReachable()) {

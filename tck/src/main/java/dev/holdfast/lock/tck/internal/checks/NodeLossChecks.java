@@ -145,7 +145,9 @@ public interface NodeLossChecks {
             if (ctx.conditions().hadOutage()) {
                 heal.run();
                 tryAcquireOnceAvailable(ctx, client, ctx.request(lasting.name()));
-                ctx.conditions().recordSafetyProbedAfterOutage();
+                if (lasting.isHeld()) {
+                    ctx.conditions().recordSafetyProbedAfterOutage();
+                }
             }
             throw failure;
         }

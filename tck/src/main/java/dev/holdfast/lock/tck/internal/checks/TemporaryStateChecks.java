@@ -100,7 +100,11 @@ public interface TemporaryStateChecks {
         }
         ctx.events().healed("the state has ended");
         // A state that ends with a restart may drop every lock, which is not the fault of a renewal.
-        boolean keptLocks = direct.release(control) != ReleaseOutcome.NOT_HELD;
+        ReleaseOutcome controlOutcome = direct.release(control);
+        if (extended && controlOutcome == ReleaseOutcome.UNKNOWN) {
+            throw new SkippedCheck(SkipReason.NOT_INJECTABLE, "the servers did not say whether they kept the locks");
+        }
+        boolean keptLocks = controlOutcome != ReleaseOutcome.NOT_HELD;
         if (extended && keptLocks) {
             rival.release(rival.assertAcquiresAfterRecovery(ctx.newLockName(), "the state has ended"));
             if (!held.isHeld()) {

@@ -53,7 +53,7 @@ public final class FailureAnalysis {
                 unknown.isPresent() && violated.isEmpty() ? Finding.Kind.INCONCLUSIVE : kind(failure, violated);
         Finding finding = unknown.isPresent() && kind != Finding.Kind.TIMEOUT
                 ? new Finding(kind, quote(check.rules(), NOT_CHECKED), describe(failure) + unknown.get())
-                : finding(check, ending, kind);
+                : finding(rules(check, violated), ending, kind);
         StringBuilder text = new StringBuilder();
         finding.rules().forEach(rule -> text.append(rule).append('\n'));
         if (failure != null) {
@@ -98,7 +98,21 @@ public final class FailureAnalysis {
         return late ? Finding.Kind.TIMEOUT : Finding.Kind.VIOLATION;
     }
 
-    private static Finding finding(Check check, Ending ending, Finding.Kind kind) {
+    /** Returns the rules of a failure, with the one to blame first. A check of the guarantee matrix has one per property. */
+    private static List<String> rules(Check check, Set<Property> violated) {
+        if (violated.isEmpty() || !check.rules().equals(List.of("G1", "G2", "G3"))) {
+            return check.rules();
+        }
+        return violated.stream()
+                .map(property -> switch (property) {
+                    case EXCLUSION -> "G1";
+                    case TOKEN_ORDER -> "G2";
+                    case PROGRESS -> "G3";
+                })
+                .toList();
+    }
+
+    private static Finding finding(List<String> rules, Ending ending, Finding.Kind kind) {
         Throwable failure = ending.failure();
         List<Evidence> evidence = ending.history().violations();
         if (failure == null || (failure instanceof TimeLimit.Exceeded && !evidence.isEmpty())) {
@@ -110,16 +124,16 @@ public final class FailureAnalysis {
         if (kind == Finding.Kind.TIMEOUT) {
             return new Finding(
                     kind,
-                    quote(check.rules(), " was being checked when an operation timed out"),
+                    quote(rules, " was being checked when an operation timed out"),
                     failure.getMessage() + ending.stacks());
         }
         if (!(failure instanceof AssertionError
                 || failure instanceof TimeLimit.Exceeded
                 || failure instanceof ChildStalled)) {
-            return new Finding(kind, quote(check.rules(), ""), "an exception that the rules do not allow: " + failure);
+            return new Finding(kind, quote(rules, ""), "an exception that the rules do not allow: " + failure);
         }
         String status = kind == Finding.Kind.INCONCLUSIVE ? NOT_CHECKED : " is broken";
-        return new Finding(kind, quote(check.rules(), status), String.valueOf(failure.getMessage()));
+        return new Finding(kind, quote(rules, status), String.valueOf(failure.getMessage()));
     }
 
     /** Returns a line for each rule, of which the first has the status. */
