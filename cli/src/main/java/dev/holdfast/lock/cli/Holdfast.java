@@ -111,7 +111,9 @@ public final class Holdfast {
             command.commandSpec().args().forEach(Holdfast::checkEncoding);
         }
         try {
-            providers.install();
+            if (!helpRequested) {
+                providers.install();
+            }
         } catch (IllegalArgumentException e) {
             List<CommandLine> commands = parsed.asCommandLineList();
             throw new ParameterException(commands.get(commands.size() - 1), String.valueOf(e.getMessage()));
