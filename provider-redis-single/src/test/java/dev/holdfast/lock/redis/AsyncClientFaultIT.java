@@ -39,10 +39,15 @@ class AsyncClientFaultIT {
     private ApplicationClient application;
     private LockBackend backend;
 
-    private void open(String type) throws Exception {
-        application = ApplicationClient.create(
+    private ApplicationClient connect(String type) throws Exception {
+        ApplicationClient client = ApplicationClient.create(
                 type, RedisTopology.SINGLE, List.of(InetSocketAddress.createUnresolved("127.0.0.1", link.port())));
-        application.use().call();
+        client.use().call();
+        return client;
+    }
+
+    private void open(String type) throws Exception {
+        application = connect(type);
         backend = application.provider().open(OPTIONS, Wait.TIME);
     }
 
@@ -101,6 +106,16 @@ class AsyncClientFaultIT {
                         BackendException.class, e -> assertThat(e.kind()).isEqualTo(Kind.UNCLEAR));
         Wait.until("the client has reconnected", () -> grants("y"));
         assertThat(isLocked("x")).isFalse();
+    }
+
+    @Test
+    void redissonReportsAResetDuringTheHandshakeWithoutATimeout() throws Exception {
+        try (ApplicationClient client = connect("Redisson")) {
+            link.dropNextResponse();
+            assertThatThrownBy(() -> client.provider().open(OPTIONS, Wait.TIME))
+                    .isInstanceOf(BackendException.class)
+                    .hasMessageContaining("closed during the handshake");
+        }
     }
 
     @ParameterizedTest

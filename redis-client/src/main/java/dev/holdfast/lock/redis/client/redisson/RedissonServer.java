@@ -73,6 +73,7 @@ final class RedissonServer implements AsyncServer {
     private static RedisClient copy(RedisClient source) {
         RedisClient copy = RedisClient.create(source.getConfig());
         copy.getConfig().setConnectedListener(null).setDisconnectedListener(null);
+        copy.getConfig().setNettyHook(new HandshakeWatcher(source.getConfig().getNettyHook()));
         return copy;
     }
 
