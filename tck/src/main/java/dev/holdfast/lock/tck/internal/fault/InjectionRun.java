@@ -122,7 +122,7 @@ final class InjectionRun {
                     held.add(hold(holder, modesOf(name).holder(ctx.request(name).fixedLease(leaseTime))));
                 }
                 for (String name : freeLocks) {
-                    Lease lease = rival.assertAcquires(modesOf(name).holder(ctx.request(name)));
+                    Lease lease = rival.assertAcquires(modesOf(name).holder(shortRequestAtStrike(name)));
                     lastTokens.put(name, FaultScenario.tokenOrZero(lease));
                     rival.assertReleases(lease);
                 }
@@ -160,6 +160,17 @@ final class InjectionRun {
     /** An adapter's failover stops replication before the last grants, and its library may wait for a replica. */
     private boolean mayRefuse() {
         return fault == Fault.FAILOVER && ctx.isAdapter();
+    }
+
+    /**
+     * Returns a request with the usual short lease, so that a lost release blocks no probe. Before a failover it may be
+     * repeated, because a provider's wait for a replica that has left can outlast that lease.
+     */
+    private LockRequest shortRequestAtStrike(String name) {
+        LockRequest request = ctx.request(name);
+        return fault == Fault.FAILOVER && !ctx.isAdapter()
+                ? request.waitUpTo(ctx.harness().recovery())
+                : request;
     }
 
     /** Returns this many names for the exclusive modes, and half as many for each of the others. */
