@@ -122,7 +122,7 @@ final class InjectionRun {
                     held.add(hold(holder, modesOf(name).holder(ctx.request(name).fixedLease(leaseTime))));
                 }
                 for (String name : freeLocks) {
-                    Lease lease = rival.assertAcquires(modesOf(name).holder(shortRequestAtStrike(name)));
+                    Lease lease = rival.assertAcquires(modesOf(name).holder(requestBeforeFault(name)));
                     lastTokens.put(name, FaultScenario.tokenOrZero(lease));
                     rival.assertReleases(lease);
                 }
@@ -163,10 +163,11 @@ final class InjectionRun {
     }
 
     /**
-     * Returns a request with the usual short lease, so that a lost release blocks no probe. Before a failover it may be
-     * repeated, because a provider's wait for a replica that has left can outlast that lease.
+     * Returns the request for a lock that is released just before the fault. Its lease is short, because the fault may
+     * undo that release. Before a failover, a provider can wait so long for a departed replica that the lease expires,
+     * so the request has a wait in which the client tries again.
      */
-    private LockRequest shortRequestAtStrike(String name) {
+    private LockRequest requestBeforeFault(String name) {
         LockRequest request = ctx.request(name);
         return fault == Fault.FAILOVER && !ctx.isAdapter()
                 ? request.waitUpTo(ctx.harness().recovery())
