@@ -77,14 +77,21 @@ class RedisConnectionsIT extends BackendFixture {
         }
     }
 
+    /**
+     * The pool validates a connection that has idled for 50 ms. That time must follow the kill, because the backend checks
+     * its locks in the background. A published port's proxy could pass the close on too late, so the test avoids it.
+     */
     @Test
     void anIdleConnectionThatTheServerClosedIsNotUsed() throws Exception {
-        granted(backend, TestAttempt.of("x"));
+        LockBackend direct = new RedisLockProvider().open(server.directOptions(), Wait.TIME);
         try (Jedis admin = server.admin()) {
-            Wait.pass(Duration.ofMillis(60));
+            granted(direct, TestAttempt.of("x"));
             admin.clientKill(ClientKillParams.clientKillParams().type(ClientType.NORMAL));
+            Wait.pass(Duration.ofMillis(60));
+            busy(direct, TestAttempt.of("x"));
+        } finally {
+            direct.close();
         }
-        busy(backend, TestAttempt.of("x"));
     }
 
     @Test

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -88,6 +89,11 @@ final class TestServer implements AutoCloseable {
 
     LockOptions options() {
         return options("");
+    }
+
+    /** Returns options that bypass the published port, where the container's own address is reachable. */
+    LockOptions directOptions() {
+        return LockOptions.builder("redis").hosts(List.of(node.address())).build();
     }
 
     /** Opens an unrestricted connection. */
