@@ -125,7 +125,7 @@ deploy_as() (
   version=$2 repository=$3
   shift 3
   find . -name pom.xml -exec sed -i.orig "s|<version>$(project_version)</version>|<version>$version</version>|" {} + || exit
-  mvn -B deploy -Prelease -pl '!bench,!examples,!compatibility,!integrations/spring-boot-sample' -Dmaven.test.skip \
+  mvn -B deploy -Prelease -pl '!dev/bench,!dev/compatibility,!examples,!integrations/spring-boot-sample' -Dmaven.test.skip \
     -Dmaven.install.skip -DdeployAtEnd "-DaltDeploymentRepository=$repository" "$@"
 )
 

@@ -7,9 +7,9 @@ updates:
       interval: monthly
     exclude-paths:
       # The published benchmarks and verdicts name the versions of their subjects, some of which are old on purpose.
-      - bench/**
+      - dev/bench/**
       # These files record the release and the stored formats.
-      - compatibility/released/**
+      - dev/compatibility/released/**
     groups:
       # The providers use these libraries, and the benchmarks measure them. Repeat those runs after an update.
       benchmark-subjects:

@@ -48,7 +48,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.m2/repository
-          key: maven-${{ matrix.run == 'gate' && 'gate' || 'full' }}-${{ hashFiles('pom.xml', '*/pom.xml', 'integrations/*/pom.xml') }}
+          key: maven-${{ matrix.run == 'gate' && 'gate' || 'full' }}-${{ hashFiles('pom.xml', '*/pom.xml', 'dev/*/pom.xml', 'integrations/*/pom.xml') }}
           restore-keys: maven-${{ matrix.run == 'gate' && 'gate' || 'full' }}-
       - name: Let root's Maven use the cached repository
         run: |

@@ -21,8 +21,8 @@ class SbomTest {
             strings = {
                 "lock-api",
                 "tck",
-                "micrometer",
-                "jdbc",
+                "integrations/micrometer",
+                "integrations/jdbc",
                 "redis-client",
                 "provider-redis-single",
                 "provider-redlock",
@@ -43,7 +43,7 @@ class SbomTest {
                         .getAsJsonObject("component")
                         .get("name")
                         .getAsString())
-                .isEqualTo("holdfast-" + module);
+                .isEqualTo("holdfast-" + Path.of(module).getFileName());
         List<JsonElement> components = bom.getAsJsonArray("components").asList();
         assertThat(components).isNotEmpty();
         List<String> words =

@@ -55,8 +55,8 @@ class FencedSamplesIT {
             "docs/fencing.md",
             "docs/reactor-and-kotlin.md",
             "integrations/spring-boot-starter/src/main/java/dev/holdfast/spring/DistributedLock.java",
-            "jdbc/src/main/java/dev/holdfast/lock/jdbc/JdbcTokenGuard.java",
-            "jdbc/src/main/java/dev/holdfast/lock/jdbc/TransactionFence.java");
+            "integrations/jdbc/src/main/java/dev/holdfast/lock/jdbc/JdbcTokenGuard.java",
+            "integrations/jdbc/src/main/java/dev/holdfast/lock/jdbc/TransactionFence.java");
 
     private static final Pattern CODE = Pattern.compile("(?s)(?:```java|<pre>\\{@code)\n(.*?)(?:```|}</pre>)");
     private static final Pattern SELLS = Pattern.compile("sell\\(|stock");

@@ -17,7 +17,7 @@ import org.springframework.boot.micrometer.metrics.autoconfigure.export.simple.S
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 
-/** Runs the {@code LockMetrics} bean of micrometer/README.md. */
+/** Runs the {@code LockMetrics} bean of integrations/micrometer/README.md. */
 class MetricsBeanTest {
     static class Application {
         @Bean
@@ -30,7 +30,7 @@ class MetricsBeanTest {
     void thePageShowsThisBean() throws Exception {
         String source = Files.readString(Path.of("src/test/java/dev/holdfast/spring/MetricsBeanTest.java"));
         int start = source.indexOf("@Bean");
-        assertThat(Files.readString(Path.of("../../micrometer/README.md")))
+        assertThat(Files.readString(Path.of("../micrometer/README.md")))
                 .containsIgnoringWhitespaces(source.substring(start, source.indexOf('}', start) + 1));
     }
 

@@ -57,7 +57,8 @@ class CasesTest {
     }
 
     private static Optional<Path> sourceFile(String module, String className) throws IOException {
-        for (String directory : List.of(module, "provider-" + module, "integrations/" + module, "test-support")) {
+        for (String directory :
+                List.of(module, "provider-" + module, "integrations/" + module, "dev/" + module, "dev/test-support")) {
             Path sources = Path.of("..", directory, "src");
             if (Files.isDirectory(sources)) {
                 try (Stream<Path> files = Files.walk(sources)) {
