@@ -28,7 +28,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated("selects checks with a system property")
 class ClusterAdaptersIT {
     private static final String ONLY = "holdfast.tck.only";
-    private static final String MINORITY_LOSS = "G4_minorityIsLostWhileOneHoldsAndOthersWait";
+    private static final String MINORITY_LOSS = "G4_waitersAreServedWhileAMinorityIsDown";
     private static Servers redis;
 
     @BeforeAll

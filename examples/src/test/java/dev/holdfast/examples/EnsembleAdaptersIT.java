@@ -37,7 +37,7 @@ class EnsembleAdaptersIT {
     @BeforeAll
     static void start() {
         ensemble = Servers.zooKeeper(3);
-        System.setProperty(ONLY, "G4_minorityIsLostWhileOneHoldsAndOthersWait");
+        System.setProperty(ONLY, "G4_waitersAreServedWhileAMinorityIsDown");
     }
 
     @AfterAll

@@ -40,7 +40,7 @@ class CasesTest {
     }
 
     private static boolean isCheck(String name) {
-        return Catalog.checks().stream().anyMatch(check -> check.shortName().equals(name));
+        return Catalog.checks().stream().anyMatch(check -> check.name().equals(name));
     }
 
     /** Returns whether the module has a class, or a declared or inherited {@code Class.method}, of this name. */

@@ -13,10 +13,10 @@ import org.junit.platform.launcher.TestExecutionListener;
 public final class DirectRun {
     private DirectRun() {}
 
-    /** Runs the checks of the suite whose short names match the regular expression, one at a time. */
+    /** Runs the checks of the suite whose names match the regular expression, one at a time. */
     public static Report of(Harness harness, Suite suite, String names, Path reports) {
         List<Check> checks = suite.checks().stream()
-                .filter(check -> check.shortName().matches(names))
+                .filter(check -> check.name().matches(names))
                 .toList();
         return Objects.requireNonNull(UriTck.run(
                 harness, suite, checks, false, reports, RepeatCommand.ofCaller(), new TestExecutionListener() {}));

@@ -31,10 +31,10 @@ import org.junit.platform.testkit.engine.EngineTestKit;
 /** Verifies which checks may run at the same time when JUnit runs in parallel. */
 @Tag("slow")
 class ParallelExecutionTest {
-    private static final String ONE = "required_X5_sameClientWorksAfterAServerRestart";
-    private static final String OTHER = "required_G1_underServerRestart";
-    private static final String SHARING = "required_E1_secondClientIsRefused";
-    private static final String IN_PROCESS = "required_C7_libraryThreadsAreDaemons";
+    private static final String ONE = "X5_sameClientWorksAfterAServerRestart";
+    private static final String OTHER = "G1_underServerRestart";
+    private static final String SHARING = "E1_secondClientIsRefused";
+    private static final String IN_PROCESS = "C7_libraryThreadsAreDaemons";
 
     private static CyclicBarrier barrier = new CyclicBarrier(2);
     private static long limitMillis;

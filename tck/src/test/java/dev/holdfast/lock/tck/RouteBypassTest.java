@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class RouteBypassTest {
     private static final String CHECKS =
-            "E3_freeForEveryClientAfterRelease|G1_underClientPartition|X3_unclearAcquireHoldsNothing";
+            "E3_freeForEveryClientAfterRelease|G1_underClientPartition|X3_acquireWithUnknownOutcomeHoldsNothing";
 
     @TempDir
     Path reports = Path.of("");

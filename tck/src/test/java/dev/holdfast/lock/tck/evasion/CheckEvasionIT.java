@@ -103,21 +103,20 @@ class CheckEvasionIT {
     @Test
     void hidingAFamilyFails() throws Exception {
         assertRunFails(
-                HidesAFamily.class,
-                "Discovery.required_D1_foundUnderItsSchemeOnce (hidden, filtered or never reached)");
+                HidesAFamily.class, "Discovery.D1_schemeHasExactlyOneProvider (hidden, filtered or never reached)");
     }
 
     static class ReplacesACheck extends OnMemory {
         @Nested
         class Exclusion {
             @Test
-            void required_E1_secondClientIsRefused() {}
+            void E1_secondClientIsRefused() {}
         }
     }
 
     @Test
     void replacingACheckFails() throws Exception {
-        assertRunFails(ReplacesACheck.class, "Exclusion.required_E1_secondClientIsRefused (hidden");
+        assertRunFails(ReplacesACheck.class, "Exclusion.E1_secondClientIsRefused (hidden");
     }
 
     @Disabled("not today")
@@ -145,7 +144,7 @@ class CheckEvasionIT {
 
     @Test
     void disablingSomeChecksFails() throws Exception {
-        assertRunFails(DisablesFencing.class, "required_F1_tokensRiseAcrossClients (disabled: known to fail)");
+        assertRunFails(DisablesFencing.class, "F1_tokensRiseAcrossClients (disabled: known to fail)");
     }
 
     @ExtendWith(SkipsInvocations.Skip.class)
@@ -256,8 +255,7 @@ class CheckEvasionIT {
     void partialRunFails() throws Exception {
         Class<?> family = Class.forName(LockProviderTck.class.getName() + "$Exclusion");
         Method check = family.getMethod(
-                "required_E4_differentNamesDoNotExclude",
-                Class.forName("dev.holdfast.lock.tck.internal.fixture.CheckContext"));
+                "E4_differentNamesDoNotExclude", Class.forName("dev.holdfast.lock.tck.internal.fixture.CheckContext"));
         run(selectNestedMethod(List.of(Plain.class), family, check));
         assertThat(failures)
                 .singleElement()

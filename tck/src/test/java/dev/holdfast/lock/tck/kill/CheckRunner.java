@@ -4,6 +4,7 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectNeste
 
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
@@ -18,7 +19,7 @@ import org.junit.platform.engine.DiscoverySelector;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
-/** Runs selected TCK checks in a nested JUnit engine. Check names omit the prefix {@code required_}. */
+/** Runs selected TCK checks in a nested JUnit engine. */
 final class CheckRunner {
     /** Appears in the message of a check that found a rule violation, as opposed to one that crashed. */
     static final String VIOLATION = " is broken: ";
@@ -29,8 +30,6 @@ final class CheckRunner {
     /** Appears in the message of a check in which an operation was late. */
     static final String TIMED_OUT = " was being checked when an operation timed out: ";
 
-    private static final String PREFIX = "required_";
-
     private CheckRunner() {}
 
     /** Returns whether a check stated its failure, as opposed to having crashed. */
@@ -39,9 +38,7 @@ final class CheckRunner {
     }
 
     static List<String> allChecks() {
-        return Catalog.checks().stream()
-                .map(check -> check.name().substring(PREFIX.length()))
-                .toList();
+        return Catalog.checks().stream().map(Check::name).toList();
     }
 
     /** Returns the safety properties against which a failure message gives evidence. */
@@ -67,10 +64,7 @@ final class CheckRunner {
                 .failed()
                 .stream()
                 .forEach(event -> failures.put(
-                        event.getTestDescriptor()
-                                .getDisplayName()
-                                .replace(PREFIX, "")
-                                .replace("(CheckContext)", ""),
+                        event.getTestDescriptor().getDisplayName().replace("(CheckContext)", ""),
                         String.valueOf(event.getRequiredPayload(TestExecutionResult.class)
                                 .getThrowable()
                                 .orElseThrow()
@@ -82,7 +76,7 @@ final class CheckRunner {
     private static DiscoverySelector select(Class<?> tck, String check) {
         for (Class<?> family : tck.getSuperclass().getDeclaredClasses()) {
             for (Method method : family.getMethods()) {
-                if (method.getName().equals(PREFIX + check)) {
+                if (method.getName().equals(check)) {
                     return selectNestedMethod(List.of(tck), family, method);
                 }
             }

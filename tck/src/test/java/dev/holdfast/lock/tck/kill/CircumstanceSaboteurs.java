@@ -51,7 +51,7 @@ final class CircumstanceSaboteurs {
                                     }
                                 },
                                 "a lease that was granted after a wait",
-                                "L1_leaseCountsFromTheGrantWhateverCameBefore")
+                                "L1_leaseHasItsFullLengthAfterAWaitOrAnotherLease")
                         .onUnfairServer(),
                 Saboteur.of(
                         "retakes a free lock in a renewal, with the old token",
@@ -68,7 +68,7 @@ final class CircumstanceSaboteurs {
                             }
                         },
                         "renewed its old lease",
-                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone",
+                        "N4_expiredLeaseIsNotRenewedAfterAnotherHoldersRelease",
                         "F1_tokensRiseAfterRevocation",
                         "R9_renewalDoesNotUndoARevocation",
                         "S3_revokedHoldIsLostInTime"));

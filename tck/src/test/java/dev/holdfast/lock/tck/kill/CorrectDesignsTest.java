@@ -70,13 +70,13 @@ class CorrectDesignsTest {
                                 return true;
                             }
                         },
-                        "(E[1-5]|F[246]|R[12])_.*|F1_tokensRise(Who|Across|After|InOrder).*"),
+                        "(E[1-5]|F[246]|R[12])_.*|F1_tokensRise(Across(Clients|Server)|After|InOrder).*"),
                 15);
     }
 
     @Test
     void undeclaredCounterPerNameIsDiagnosed() {
-        assertThat(run(new CounterPerName(), "E4_.*|E1_contenders.*").failures())
+        assertThat(run(new CounterPerName(), "E4_.*|E1_simultaneous.*").failures())
                 .hasSize(2)
                 .allSatisfy(failure -> {
                     assertThat(failure.result().detail())

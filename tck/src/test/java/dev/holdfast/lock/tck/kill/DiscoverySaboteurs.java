@@ -42,14 +42,14 @@ final class DiscoverySaboteurs {
                             }
                         },
                         "the scheme is \"Memory!\"",
-                        "D1_foundUnderItsSchemeOnce",
-                        "D1_markedForShadedJars"),
+                        "D1_schemeHasExactlyOneProvider",
+                        "D1_providerHasAMarkerFileForShadedJars"),
                 Saboteur.of(
                         "does not name the invalid option",
                         () -> reporting(problems -> List.of("an option is wrong")),
                         "does not name the unknown option",
-                        "D2_unknownOptionIsRefusedNamingIt",
-                        "D2_optionsAreCheckedBeforeServersAreCalled",
+                        "D2_unknownOptionIsRejectedByName",
+                        "D2_optionsAreValidatedBeforeConnecting",
                         "D3_allProblemsAreReportedTogether"),
                 Saboteur.of(
                         "does not list the valid options",
@@ -57,7 +57,7 @@ final class DiscoverySaboteurs {
                                 .map(p -> p.replace(LockOptions.CLOSE_TIMEOUT.name(), ""))
                                 .toList()),
                         "does not list the option",
-                        "D2_unknownOptionIsRefusedNamingIt"),
+                        "D2_unknownOptionIsRejectedByName"),
                 Saboteur.of(
                         "reports one problem at a time",
                         () -> reporting(problems -> problems.subList(0, 1)),
@@ -82,7 +82,7 @@ final class DiscoverySaboteurs {
                             }
                         },
                         "not reported as LockConfigurationException",
-                        "D2_optionsAreCheckedBeforeServersAreCalled"),
+                        "D2_optionsAreValidatedBeforeConnecting"),
                 Saboteur.of(
                         "claims more in effect than it declares",
                         () -> new BackendInterceptor() {
@@ -94,8 +94,8 @@ final class DiscoverySaboteurs {
                             }
                         },
                         "fairness is FIFO in effect",
-                        "D4_effectiveClaimsNoMoreThanDeclared",
-                        "D5_effectiveNeedsNothingAndLoweredClaimsAreExplained"),
+                        "D4_effectiveGuaranteesDoNotExceedDeclaredOnes",
+                        "D5_effectiveGuaranteesAreUnconditionalAndExplained"),
                 Saboteur.of(
                         "has needs in its effective guarantees",
                         () -> new BackendInterceptor() {
@@ -109,7 +109,7 @@ final class DiscoverySaboteurs {
                             }
                         },
                         "but these need [a good day]",
-                        "D5_effectiveNeedsNothingAndLoweredClaimsAreExplained"),
+                        "D5_effectiveGuaranteesAreUnconditionalAndExplained"),
                 Saboteur.of(
                                 "does not explain a lowered guarantee",
                                 () -> new BackendInterceptor() {
@@ -120,7 +120,7 @@ final class DiscoverySaboteurs {
                                     }
                                 },
                                 "no observation says why",
-                                "D5_effectiveNeedsNothingAndLoweredClaimsAreExplained")
+                                "D5_effectiveGuaranteesAreUnconditionalAndExplained")
                         .onUnfairServer(),
                 Saboteur.of(
                         "shows the password in an error",

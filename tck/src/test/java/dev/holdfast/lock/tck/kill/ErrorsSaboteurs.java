@@ -51,9 +51,9 @@ final class ErrorsSaboteurs {
                         "although it cannot reach any server",
                         "X1_refusedConnectionsAreUnavailable",
                         "X1_pausedServersAreUnavailable",
-                        "X1_silentServersAreUnavailableInTime",
-                        "X3_unclearAcquireHoldsNothing",
-                        "X4_lateRequestHoldsNothingForLong",
+                        "X1_unresponsiveServersAreUnavailableInTime",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
+                        "X4_lateRequestHoldsTheLockForAtMostOneLease",
                         "X4_lateRequestIsUndoneInTheBackground",
                         "X5_sameClientWorksAfterAServerRestart",
                         "X5_sameClientWorksAfterAnOutage"),
@@ -66,7 +66,7 @@ final class ErrorsSaboteurs {
                         }),
                         "instead of LockUnavailableException",
                         "X1_refusedConnectionsAreUnavailable",
-                        "X2_unavailableIsTriedAgainUntilTheLimit",
+                        "X2_unavailableServersAreRetriedUntilTheLimit",
                         "X5_sameClientWorksAfterAServerRestart",
                         "X5_sameClientWorksAfterAnOutage"),
                 Saboteur.of(
@@ -102,7 +102,7 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "one silent request cost",
-                        "N7_silentRequestCostsNoOtherLease",
+                        "N7_requestWithoutAResponseEndsNoOtherLease",
                         "X5_sameClientWorksAfterAnOutage"),
                 Saboteur.of(
                         "blocks new clients while a request is unfinished",
@@ -131,8 +131,8 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "had requested other locks",
-                        "N7_silentClientBlocksNoOtherLock",
-                        "N7_silentRequestCostsNoOtherLease",
+                        "N7_unresponsiveClientBlocksNoOtherLock",
+                        "N7_requestWithoutAResponseEndsNoOtherLease",
                         "X8_temporaryServerStateEndsNoWait",
                         "G1_underClientCrash",
                         "G1_underClientPartition",
@@ -140,27 +140,27 @@ final class ErrorsSaboteurs {
                         "G1_underConnectionReset",
                         "G1_underLateRequest",
                         "G1_underReplyLost",
-                        "G5_majorityIsLostAndNobodyIsGranted",
-                        "G6_faultsAtRandomBreakNoPromise",
-                        "G7_loadUnderFaultsLeavesNothingBehind"),
+                        "G5_noLockIsGrantedWithoutAQuorum",
+                        "G6_guaranteesHoldUnderRandomFaults",
+                        "G7_loadUnderFaultsLeaksNoResources"),
                 Saboteur.of(
                         "grants when no server responds",
                         () -> failing((client, attempt, failure, deadline) ->
                                 new AcquireResult.Granted(new NoHold(), client.time.nanoTime())),
                         "the result was a grant",
-                        "X1_silentServersAreUnavailableInTime",
-                        "P3_repeatedAttemptHasAWholeLease",
-                        "P3_repeatedAttemptFindsItsOwnMark",
+                        "X1_unresponsiveServersAreUnavailableInTime",
+                        "P3_retriedAcquireGetsAFullLease",
+                        "P3_retriedAcquireRecognizesItsOwnerId",
                         "X1_pausedServersAreUnavailable",
                         "X1_refusedConnectionsAreUnavailable",
-                        "X2_unavailableIsTriedAgainUntilTheLimit",
-                        "X3_unclearAcquireHoldsNothing",
-                        "X4_lateRequestHoldsNothingForLong",
+                        "X2_unavailableServersAreRetriedUntilTheLimit",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
+                        "X4_lateRequestHoldsTheLockForAtMostOneLease",
                         "X4_lateRequestIsUndoneInTheBackground",
                         "X5_sameClientWorksAfterAServerRestart",
                         "X5_sameClientWorksAfterAnOutage",
                         "E7_noHandoffWithoutTheServers",
-                        "L1_leaseOfNoWholeNumberOfSecondsIsKept"),
+                        "L1_leaseWithAFractionOfASecondIsKept"),
                 Saboteur.of(
                         "does not stop at its deadline",
                         () -> failing((client, attempt, failure, deadline) -> {
@@ -168,7 +168,7 @@ final class ErrorsSaboteurs {
                             throw failure;
                         }),
                         "took",
-                        "X1_silentServersAreUnavailableInTime",
+                        "X1_unresponsiveServersAreUnavailableInTime",
                         "X1_refusedConnectionsAreUnavailable"),
                 Saboteur.of(
                         "reports an unknown outcome as UNAVAILABLE",
@@ -176,7 +176,7 @@ final class ErrorsSaboteurs {
                             throw new BackendException(BackendException.Kind.UNAVAILABLE, "no response", failure);
                         }),
                         "must undo a request whose outcome is unknown",
-                        "X3_unclearAcquireHoldsNothing",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
                         "X4_lateRequestIsUndoneInTheBackground"),
                 Saboteur.of(
                         "does not recognise its own owner ID",
@@ -209,7 +209,7 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "only A has requested it",
-                        "P3_repeatedAttemptFindsItsOwnMark"),
+                        "P3_retriedAcquireRecognizesItsOwnerId"),
                 Saboteur.of(
                         "does not restart the lease on a retry",
                         () -> new BackendInterceptor() {
@@ -241,8 +241,8 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "which it requested twice",
-                        "P3_repeatedAttemptHasAWholeLease",
-                        "L1_leaseOfNoWholeNumberOfSecondsIsKept"),
+                        "P3_retriedAcquireGetsAFullLease",
+                        "L1_leaseWithAFractionOfASecondIsKept"),
                 Saboteur.of(
                         "abandons nothing",
                         () -> new BackendInterceptor() {
@@ -252,7 +252,7 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "must undo a request whose outcome is unknown",
-                        "X3_unclearAcquireHoldsNothing",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
                         "X3_interruptedRequestHoldsNothing",
                         "X4_lateRequestIsUndoneInTheBackground"),
                 Saboteur.of(
@@ -279,7 +279,7 @@ final class ErrorsSaboteurs {
                             }
                         },
                         "A may undo only its own attempt",
-                        "X3_unclearAcquireHoldsNothing",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
                         "W6_allWaitersInterruptedAtOnceLeaveNothing",
                         "X3_interruptedRequestHoldsNothing",
                         "W6_interruptedWaiterEndsAndLeavesNothing"),
@@ -305,13 +305,13 @@ final class ErrorsSaboteurs {
                         },
                         "",
                         "X5_sameClientWorksAfterAnOutage",
-                        "P3_repeatedAttemptHasAWholeLease",
-                        "P3_repeatedAttemptFindsItsOwnMark",
+                        "P3_retriedAcquireGetsAFullLease",
+                        "P3_retriedAcquireRecognizesItsOwnerId",
                         "X1_pausedServersAreUnavailable",
-                        "X2_unavailableIsTriedAgainUntilTheLimit",
-                        "X3_unclearAcquireHoldsNothing",
+                        "X2_unavailableServersAreRetriedUntilTheLimit",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
                         "X5_sameClientWorksAfterAServerRestart",
-                        "L1_leaseOfNoWholeNumberOfSecondsIsKept",
+                        "L1_leaseWithAFractionOfASecondIsKept",
                         "X6_silentlyDroppedConnectionIsReplaced"));
     }
 

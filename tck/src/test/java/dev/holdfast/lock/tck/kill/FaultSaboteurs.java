@@ -75,7 +75,7 @@ final class FaultSaboteurs {
                             }
                         },
                         "without a quorum, B tried to acquire",
-                        "G5_majorityIsLostAndNobodyIsGranted",
+                        "G5_noLockIsGrantedWithoutAQuorum",
                         "X1_pausedServersAreUnavailable",
                         "X5_sameClientWorksAfterAServerRestart"),
                 Saboteur.of(
@@ -87,7 +87,7 @@ final class FaultSaboteurs {
                             }
                         },
                         "without a quorum, B tried to acquire",
-                        "G5_majorityIsLostAndNobodyIsGranted",
+                        "G5_noLockIsGrantedWithoutAQuorum",
                         "G5_leaderWithoutAQuorumGrantsNothing"),
                 Saboteur.of(
                         "resets tokens after an election",
@@ -105,10 +105,10 @@ final class FaultSaboteurs {
                         "G1_underNodePartition",
                         "G1_underServerRestart",
                         "G1_underPowerLoss",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait",
-                        "G4_minorityIsLostWhileOneHoldsAndOthersWait",
-                        "G4_pausedMinorityReturnsAndGrantsNothing",
-                        "G5_majorityIsLostAndNobodyIsGranted"),
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned",
+                        "G4_waitersAreServedWhileAMinorityIsDown",
+                        "G4_resumedMinorityDoesNotGrantAHeldLock",
+                        "G5_noLockIsGrantedWithoutAQuorum"),
                 Saboteur.of(
                         "loses locks after an election",
                         () -> new QuorumCluster(3) {
@@ -125,17 +125,17 @@ final class FaultSaboteurs {
                         "G1_underNodePartition",
                         "G1_underServerRestart",
                         "G1_underPowerLoss",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait",
-                        "G4_minorityIsLostWhileOneHoldsAndOthersWait",
-                        "G4_pausedMinorityReturnsAndGrantsNothing",
-                        "G5_majorityIsLostAndNobodyIsGranted"),
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned",
+                        "G4_waitersAreServedWhileAMinorityIsDown",
+                        "G4_resumedMinorityDoesNotGrantAHeldLock",
+                        "G5_noLockIsGrantedWithoutAQuorum"),
                 Saboteur.of(
                         "confirms a grant before replicating it",
                         () -> new StaleLeaderCluster(StaleLeaderCluster.Unreplicated.GRANT, Duration.ofMillis(300)),
                         "EXCLUSION under NODE_PARTITION is claimed",
                         "G1_underNodePartition",
                         "G5_leaderWithoutAQuorumGrantsNothing",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait"),
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned"),
                 Saboteur.of(
                         "elects no other leader",
                         () -> new QuorumCluster(3) {
@@ -145,13 +145,13 @@ final class FaultSaboteurs {
                             }
                         },
                         " is down; the last response was: ",
-                        "G4_minorityIsLostWhileOneHoldsAndOthersWait",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait",
-                        "G6_faultsAtRandomBreakNoPromise",
-                        "G7_loadUnderFaultsLeavesNothingBehind",
+                        "G4_waitersAreServedWhileAMinorityIsDown",
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned",
+                        "G6_guaranteesHoldUnderRandomFaults",
+                        "G7_loadUnderFaultsLeaksNoResources",
                         "G1_underNodeLoss",
                         "G1_underNodePartition",
-                        "G4_pausedMinorityReturnsAndGrantsNothing"),
+                        "G4_resumedMinorityDoesNotGrantAHeldLock"),
                 Saboteur.of(
                         "grants on both sides of a partition",
                         () -> new QuorumCluster(3) {
@@ -166,9 +166,9 @@ final class FaultSaboteurs {
                         },
                         "EXCLUSION under NODE_PARTITION is claimed",
                         "G1_underNodePartition",
-                        "G6_faultsAtRandomBreakNoPromise",
-                        "G7_loadUnderFaultsLeavesNothingBehind",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait",
+                        "G6_guaranteesHoldUnderRandomFaults",
+                        "G7_loadUnderFaultsLeaksNoResources",
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned",
                         "G1_clientIsPausedAndThenPartitioned"),
                 Saboteur.of(
                         "grants from a stale leader after it resumes",
@@ -200,16 +200,16 @@ final class FaultSaboteurs {
                             }
                         },
                         "when paused servers resumed",
-                        "G4_pausedMinorityReturnsAndGrantsNothing",
-                        "G6_faultsAtRandomBreakNoPromise",
-                        "G7_loadUnderFaultsLeavesNothingBehind",
+                        "G4_resumedMinorityDoesNotGrantAHeldLock",
+                        "G6_guaranteesHoldUnderRandomFaults",
+                        "G7_loadUnderFaultsLeaksNoResources",
                         "G1_underNodeLoss",
                         "G1_underNodePartition",
                         "G1_underServerRestart",
                         "G1_underPowerLoss",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait",
-                        "G4_minorityIsLostWhileOneHoldsAndOthersWait",
-                        "G5_majorityIsLostAndNobodyIsGranted",
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned",
+                        "G4_waitersAreServedWhileAMinorityIsDown",
+                        "G5_noLockIsGrantedWithoutAQuorum",
                         "G1_leaderIsFrozenForLongerThanALease"));
     }
 

@@ -43,16 +43,16 @@ final class FencingSaboteurs {
                         },
                         "ended by closing its client",
                         "F1_tokensRiseAcrossClients",
-                        "E6_inspectionTellsWhoHoldsAndWhoWaits",
+                        "E6_inspectionReportsHolderAndWaiters",
                         "F1_tokensRiseAcrossServerRestart",
-                        "F1_tokensRiseWhileANamePassesThroughOneClient",
+                        "F1_tokensRiseAcrossHandoffs",
                         "F1_tokensRiseAfterRevocation",
                         "F1_tokensRiseInOrderOfGrantUnderContention",
-                        "F1_tokensRisePastTheLimitsOfSmallerNumbers",
-                        "F1_tokensRiseWhoeverHoldsAndHoweverItEnds",
+                        "F1_tokensRiseBeyondIntAndDoubleLimits",
+                        "F1_tokensRiseAfterReleasesAndExpiries",
                         "F4_tokensAreNeverRepeated",
-                        "F5_lostDataIsRefusedAndTheGrantGivenBack",
-                        "E6_inspectionNamesTheCurrentLeaseAfterAHandoff",
+                        "F5_grantWithARegressedTokenIsRejectedAndReleased",
+                        "E6_inspectionReportsTheCurrentLeaseAfterAHandoff",
                         "E7_handoffAfterARevocationRespectsTheNewHolder"),
                 Saboteur.of(
                         "has tokens of 32 bits",
@@ -63,7 +63,7 @@ final class FencingSaboteurs {
                             }
                         },
                         "",
-                        "F1_tokensRisePastTheLimitsOfSmallerNumbers"),
+                        "F1_tokensRiseBeyondIntAndDoubleLimits"),
                 Saboteur.of(
                         "has tokens that are floating-point numbers",
                         () -> new BackendInterceptor() {
@@ -74,7 +74,7 @@ final class FencingSaboteurs {
                             }
                         },
                         "",
-                        "F1_tokensRisePastTheLimitsOfSmallerNumbers"),
+                        "F1_tokensRiseBeyondIntAndDoubleLimits"),
                 Saboteur.of(
                         "has a new token for each renewal",
                         () -> new BackendInterceptor() {
@@ -113,7 +113,7 @@ final class FencingSaboteurs {
                             }
                         },
                         "findToken() should be OptionalLong.empty",
-                        "F3_noTokenIsNoNumber"),
+                        "F3_leaseWithoutFencingHasNoToken"),
                 Saboteur.of(
                         "counts failed attempts into the holder's token",
                         () -> new BackendInterceptor() {
@@ -141,10 +141,10 @@ final class FencingSaboteurs {
                         },
                         "A's token after B's failed attempt",
                         "F6_failedAttemptsDoNotChangeTheToken",
-                        "L12_closingDoesNotShortenTheLeastTime",
-                        "S8_listenersHearEachStoryInOrderAndItsEndOnce",
+                        "L12_closingDoesNotShortenTheMinimumHoldTime",
+                        "S8_listenersGetEventsInOrderAndOneFinalEvent",
                         "F1_tokensRiseInOrderOfGrantUnderContention",
-                        "E1_contendersWhoAskAtOnceAreGrantedOneByOne",
-                        "W11_busyClientLeavesOthersTheirTurn"));
+                        "E1_simultaneousRequestsAreGrantedOneAtATime",
+                        "W11_busyClientDoesNotStarveOthers"));
     }
 }

@@ -21,10 +21,10 @@ final class GrayFailureSaboteurs {
                         StaleLeader::new,
                         "and has resumed",
                         "G1_leaderIsFrozenForLongerThanALease",
-                        "G6_faultsAtRandomBreakNoPromise",
-                        "G7_loadUnderFaultsLeavesNothingBehind",
+                        "G6_guaranteesHoldUnderRandomFaults",
+                        "G7_loadUnderFaultsLeaksNoResources",
                         "G1_clientIsPausedAndThenPartitioned",
-                        "G4_minorityIsCutOffWhileOneHoldsAndOthersWait"),
+                        "G4_waitersAreServedWhileAMinorityIsPartitioned"),
                 Saboteur.of(
                         "confirms a late renewal without extending the lock",
                         () -> new BackendInterceptor() {
@@ -45,19 +45,19 @@ final class GrayFailureSaboteurs {
                         "dropped silently",
                         "G1_holdersConnectionIsDroppedSilently",
                         "X6_silentlyDroppedConnectionIsReplaced",
-                        "L10_checkpointAsksForWhatIsLeftAndNoServer",
-                        "L1_leaseOfNoWholeNumberOfSecondsIsKept",
-                        "L2_heldEndsInTimeWithoutServers",
-                        "N2_unansweredRenewalsProlongNothing",
-                        "N4_prolongingAtTheEdgeOfALeaseIsOneStep",
+                        "L10_checkpointTestsRemainingValidityLocally",
+                        "L1_leaseWithAFractionOfASecondIsKept",
+                        "L2_leaseExpiresOnTimeWithoutServers",
+                        "N2_unconfirmedRenewalsExtendNoLease",
+                        "N4_renewalAtExpiryIsAtomic",
                         "N6_hangingRenewalsDelayNoLossSignal",
-                        "P2_distantHolderEndsBeforeANearRivalIsGranted",
-                        "P3_repeatedAttemptFindsItsOwnMark",
-                        "P3_repeatedAttemptHasAWholeLease",
-                        "S4_cutOffHolderKnowsBeforeAnotherIsGranted",
+                        "P2_distantHoldersLeaseEndsBeforeTheNextGrant",
+                        "P3_retriedAcquireRecognizesItsOwnerId",
+                        "P3_retriedAcquireGetsAFullLease",
+                        "S4_partitionedHoldersLeaseEndsBeforeTheNextGrant",
                         "X1_pausedServersAreUnavailable",
-                        "X2_unavailableIsTriedAgainUntilTheLimit",
-                        "X3_unclearAcquireHoldsNothing",
+                        "X2_unavailableServersAreRetriedUntilTheLimit",
+                        "X3_acquireWithUnknownOutcomeHoldsNothing",
                         "X5_sameClientWorksAfterAServerRestart",
                         "X5_sameClientWorksAfterAnOutage"),
                 Saboteur.of(
@@ -71,10 +71,10 @@ final class GrayFailureSaboteurs {
                                     }
                                 },
                                 "more latency to a majority",
-                                "W5_waiterIsWokenWhenServersAreUnequallyFar",
-                                "W11_busyClientLeavesOthersTheirTurn",
+                                "W5_waiterIsWokenDespiteUnequalServerLatency",
+                                "W11_busyClientDoesNotStarveOthers",
                                 "W5_grantedSoonAfterRelease",
-                                "W8_waiterThatGivesUpDoesNotBlockThoseBehind")
+                                "W8_waiterThatGivesUpDoesNotBlockTheQueue")
                         .onUnfairServer());
     }
 

@@ -15,7 +15,7 @@ import java.util.WeakHashMap;
 final class HandoffSaboteurs {
     private static final String AFTER_REVOCATION = "E7_handoffAfterARevocationRespectsTheNewHolder";
     private static final String WITHOUT_SERVERS = "E7_noHandoffWithoutTheServers";
-    private static final String INSPECTION = "E6_inspectionNamesTheCurrentLeaseAfterAHandoff";
+    private static final String INSPECTION = "E6_inspectionReportsTheCurrentLeaseAfterAHandoff";
     private static final String RELEASED_LEASE = "R9_revokingAReleasedLeaseSparesTheNextHolder";
 
     private HandoffSaboteurs() {}
@@ -35,37 +35,37 @@ final class HandoffSaboteurs {
                                 () -> new LocalHandoff(0),
                                 "this client has seen",
                                 "E5_counterLosesNoUpdate",
-                                "E1_contendersWhoAskAtOnceAreGrantedOneByOne",
+                                "E1_simultaneousRequestsAreGrantedOneAtATime",
                                 "F1_tokensRiseInOrderOfGrantUnderContention",
-                                "F1_tokensRiseWhileANamePassesThroughOneClient",
-                                "W11_busyClientLeavesOthersTheirTurn",
-                                "E6_inspectionNamesTheCurrentLeaseAfterAHandoff",
+                                "F1_tokensRiseAcrossHandoffs",
+                                "W11_busyClientDoesNotStarveOthers",
+                                "E6_inspectionReportsTheCurrentLeaseAfterAHandoff",
                                 "E7_handoffAfterARevocationRespectsTheNewHolder",
                                 "E7_noHandoffWithoutTheServers",
                                 "L11_minimumHoldIsKeptAfterEarlierLocks",
                                 "R9_revokingAReleasedLeaseSparesTheNextHolder",
-                                "L11_nameStaysTakenForItsLeastTime",
+                                "L11_lockStaysHeldForItsMinimumHoldTime",
                                 "W5_grantedSoonAfterRelease",
-                                "L1_leaseOfNoWholeNumberOfSecondsIsKept",
-                                "P2_distantHolderEndsBeforeANearRivalIsGranted",
-                                "L1_leaseCountsFromTheGrantWhateverCameBefore")
+                                "L1_leaseWithAFractionOfASecondIsKept",
+                                "P2_distantHoldersLeaseEndsBeforeTheNextGrant",
+                                "L1_leaseHasItsFullLengthAfterAWaitOrAnotherLease")
                         .onUnfairServer(),
                 Saboteur.of(
                                 "hands off with a token that is not reserved",
                                 () -> new LocalHandoff(LocalHandoff.TOKENS_PER_GRANT),
                                 "five callers of A, then B",
-                                "F1_tokensRiseWhileANamePassesThroughOneClient",
+                                "F1_tokensRiseAcrossHandoffs",
                                 "E5_counterLosesNoUpdate",
                                 "F1_tokensRiseInOrderOfGrantUnderContention",
-                                "E1_contendersWhoAskAtOnceAreGrantedOneByOne",
-                                "W11_busyClientLeavesOthersTheirTurn",
-                                "E6_inspectionNamesTheCurrentLeaseAfterAHandoff",
+                                "E1_simultaneousRequestsAreGrantedOneAtATime",
+                                "W11_busyClientDoesNotStarveOthers",
+                                "E6_inspectionReportsTheCurrentLeaseAfterAHandoff",
                                 "E7_handoffAfterARevocationRespectsTheNewHolder",
                                 "E7_noHandoffWithoutTheServers",
                                 "L11_minimumHoldIsKeptAfterEarlierLocks",
                                 "R9_revokingAReleasedLeaseSparesTheNextHolder",
                                 "W5_grantedSoonAfterRelease",
-                                "P2_distantHolderEndsBeforeANearRivalIsGranted")
+                                "P2_distantHoldersLeaseEndsBeforeTheNextGrant")
                         .onUnfairServer());
     }
 
@@ -80,7 +80,7 @@ final class HandoffSaboteurs {
                         INSPECTION,
                         RELEASED_LEASE,
                         "L11_minimumHoldIsKeptAfterEarlierLocks",
-                        "P2_distantHolderEndsBeforeANearRivalIsGranted")
+                        "P2_distantHoldersLeaseEndsBeforeTheNextGrant")
                 .onUnfairServer();
     }
 

@@ -35,7 +35,7 @@ final class InterleavingSaboteurs {
                         "G8_handoffRacesWithExpiry",
                         "G8_handoffRacesWithRevocation",
                         "G8_recoveryFromALostResponseRacesWithExpiry",
-                        "N7_silentClientBlocksNoOtherLock"),
+                        "N7_unresponsiveClientBlocksNoOtherLock"),
                 Saboteur.of(
                         "checks the owner and undoes an acquire in two steps",
                         () -> new BackendInterceptor() {
@@ -110,7 +110,7 @@ final class InterleavingSaboteurs {
                         },
                         "request 2 of a release was held back",
                         "G8_releaseRacesWithExpiry",
-                        "G6_faultsAtRandomBreakNoPromise",
+                        "G6_guaranteesHoldUnderRandomFaults",
                         "G8_releaseRacesWithRevocation",
                         "G8_handoffRacesWithExpiry",
                         "G8_handoffRacesWithRevocation"),
@@ -146,7 +146,7 @@ final class InterleavingSaboteurs {
                             }
                         },
                         "no whole number of seconds, after a renewal",
-                        "L1_leaseOfNoWholeNumberOfSecondsIsKept"),
+                        "L1_leaseWithAFractionOfASecondIsKept"),
                 Saboteur.of(
                         "timestamps a grant between two requests",
                         () -> new BackendInterceptor() {
@@ -162,7 +162,7 @@ final class InterleavingSaboteurs {
                             }
                         },
                         "of one-way latency, after an acquire",
-                        "P2_distantHolderEndsBeforeANearRivalIsGranted"),
+                        "P2_distantHoldersLeaseEndsBeforeTheNextGrant"),
                 Saboteur.of(
                         "timestamps a check after its response",
                         () -> new BackendInterceptor() {

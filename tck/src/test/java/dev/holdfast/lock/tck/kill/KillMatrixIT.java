@@ -65,20 +65,20 @@ class KillMatrixIT {
             "G1_underConnectionResetAtEachRequest",
             "G1_underReplyLostAtEachRequest",
             "G8_renewalRacesWithExpiry",
-            "G8_requestArrivesAfterARivalHasComeAndGone",
+            "G8_requestArrivesAfterAnotherHoldersRelease",
             // The examples' AdaptersIT covers this one.
             "G8_timedOutRequestRacesWithTheSameCaller",
             "L2_jumpsOfTheWallClockChangeNothing",
             "L8_killedHolderBlocksForItsLeaseOnly",
-            "P5_virtualThreadsWaitWithoutKeepingTheirCarriers",
-            "S4_holderOfSilentServersKnowsBeforeAnotherProcessIsGranted",
-            "S4_pausedHolderIsLateAndItsWriteIsRefused",
-            "S4_stoppedHolderKnowsBeforeAnotherProcessIsGranted",
-            "W8_killedWaiterDoesNotBlockThoseBehind");
+            "P5_waitingVirtualThreadsDoNotPinTheirCarriers",
+            "S4_leaseOnPausedServersEndsBeforeTheNextGrant",
+            "S4_pausedHoldersLateWriteIsRejected",
+            "S4_leaseOfAPausedProcessEndsBeforeTheNextGrant",
+            "W8_killedWaiterDoesNotBlockTheQueue");
 
     /** Checks that measure the heap, which any concurrent run would disturb. */
     private static final Set<String> MEASURE_HEAP =
-            Set.of("C8_idleNamesCostNoClientMemory", "G7_loadUnderFaultsLeavesNothingBehind");
+            Set.of("C8_idleLocksUseNoClientMemory", "G7_loadUnderFaultsLeaksNoResources");
 
     static class Sabotaged extends LockProviderTck {
         @Override

@@ -156,7 +156,7 @@ class LeaseChoiceTest {
                 return isGranted(result) || !stolen.add(attempt.name()) ? result : steal(client, attempt, deadline);
             }
         };
-        assertThat(ConsoleSummary.of(run(backend, "E1_contenders.*")))
+        assertThat(ConsoleSummary.of(run(backend, "E1_simultaneous.*")))
                 .contains("Mutual exclusion:    FAILED", "LockUnavailableException");
         assertThat(backend.leaseSeconds).containsExactly(2L);
     }
@@ -217,7 +217,7 @@ class LeaseChoiceTest {
                 return lease().multipliedBy(5);
             }
         };
-        Report report = run(harness, "G8_requestArrivesAfterARivalHasComeAndGone");
+        Report report = run(harness, "G8_requestArrivesAfterAnotherHoldersRelease");
         assertThat(ConsoleSummary.of(report)).contains("Lease: 2000 ms").doesNotContain("repeated");
         assertThat(report.count(CheckResult.Outcome.PASSED)).isOne();
     }

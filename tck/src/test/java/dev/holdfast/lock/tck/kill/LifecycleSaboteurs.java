@@ -39,7 +39,7 @@ final class LifecycleSaboteurs {
                         },
                         "",
                         "C6_closingOneClientLeavesOthersAlone",
-                        "L12_closingDoesNotShortenTheLeastTime",
+                        "L12_closingDoesNotShortenTheMinimumHoldTime",
                         "C1_closingEndsWaiters",
                         "L11_minimumHoldIsKeptAfterEarlierLocks"),
                 Saboteur.of(
@@ -54,9 +54,9 @@ final class LifecycleSaboteurs {
                                     }
                                 },
                                 "the servers have 100 entries left",
-                                "C8_idleNamesCostNoServerMemory",
+                                "C8_idleLocksUseNoServerMemory",
                                 "W6_allWaitersInterruptedAtOnceLeaveNothing",
-                                "C5_nothingIsLeftAtTheServers")
+                                "C5_noEntryIsLeftOnTheServers")
                         .onUnfairServer(),
                 Saboteur.of(
                         "remembers every name",
@@ -71,6 +71,6 @@ final class LifecycleSaboteurs {
                             }
                         },
                         "the heap has grown by",
-                        "C8_idleNamesCostNoClientMemory"));
+                        "C8_idleLocksUseNoClientMemory"));
     }
 }

@@ -24,11 +24,11 @@ final class LossSaboteurs {
                         },
                         "A detects that",
                         "S3_revokedHoldIsLostInTime",
-                        "R9_revocationTakesTheNameFromThatHolderOnly",
+                        "R9_revocationAffectsOnlyTheGivenHolder",
                         "F1_tokensRiseAfterRevocation",
                         "N4_firstRefusalEndsRenewal",
                         "R9_renewalDoesNotUndoARevocation",
-                        "N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"),
+                        "N4_expiredLeaseIsNotRenewedAfterAnotherHoldersRelease"),
                 Saboteur.of(
                         "does not check fixed leases",
                         () -> new BackendInterceptor() {

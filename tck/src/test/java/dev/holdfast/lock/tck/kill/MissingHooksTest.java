@@ -73,7 +73,7 @@ class MissingHooksTest {
     @MethodSource({"nodeHooks", "otherHooks"})
     void allChecksPassWithout(String hook) {
         // The two heap measurements are slow, and treat every hook as optional in one place.
-        assertPassesWithout(hook, "(?!G7_|C8_idleNamesCostNoClient).*");
+        assertPassesWithout(hook, "(?!G7_|C8_idleLocksUseNoClient).*");
     }
 
     @Test
@@ -145,7 +145,7 @@ class MissingHooksTest {
     private void assertPasses(QuorumCluster cluster, Harness harness, String checks) {
         Report report = DirectRun.of(harness, Catalog.all(Profile.QUICK), checks, reports);
         assertThat(report.failures())
-                .extracting(failure -> failure.check().shortName() + ": "
+                .extracting(failure -> failure.check().name() + ": "
                         + failure.result().detail().replaceFirst("(?s)events:.*", ""))
                 .isEmpty();
         assertThat(report.count(CheckResult.Outcome.PASSED) + report.count(CheckResult.Outcome.SKIPPED))

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param into the replacement
  * @param message a fragment of the expected failure message
  * @param detectedBy the check that must detect the bug
- * @param mayFail all checks that may fail, including that one, without the {@code required_} prefix
+ * @param mayFail all checks that may fail, including that one
  * @param minimal whether the backend under test claims neither reentrancy nor shared locks
  */
 record Mutant(

@@ -79,8 +79,8 @@ final class NamesSaboteurs {
                             }
                         },
                         "which only clients with other namespaces hold",
-                        "M4_namespacesAreApart",
-                        "F1_tokensRisePastTheLimitsOfSmallerNumbers"),
+                        "M4_namespacesAreIsolated",
+                        "F1_tokensRiseBeyondIntAndDoubleLimits"),
                 Saboteur.of(
                         "joins namespace and name by a dot",
                         () -> new BackendInterceptor() {
@@ -101,7 +101,7 @@ final class NamesSaboteurs {
                             }
                         },
                         "in the namespace tck.a is busy",
-                        "M4_namespacesAreApart"),
+                        "M4_namespacesAreIsolated"),
                 Saboteur.of(
                         "refuses names with a slash",
                         () -> new BackendInterceptor() {
@@ -117,7 +117,7 @@ final class NamesSaboteurs {
                         "LockRefusedException",
                         "M1_anyStringUpTo1024BytesIsAName",
                         "M3_differentNamesAreDifferentLocks",
-                        "M4_namespacesAreApart"));
+                        "M4_namespacesAreIsolated"));
     }
 
     private record Joined(LockBackend memory, String namespace) implements LockBackend, Inspection {

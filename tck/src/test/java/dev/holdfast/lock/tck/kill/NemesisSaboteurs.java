@@ -17,8 +17,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 
 /** Backends that violate a guarantee only when two faults coincide. */
 final class NemesisSaboteurs {
-    private static final String CHECK = "G6_faultsAtRandomBreakNoPromise";
-    private static final String LOAD = "G7_loadUnderFaultsLeavesNothingBehind";
+    private static final String CHECK = "G6_guaranteesHoldUnderRandomFaults";
+    private static final String LOAD = "G7_loadUnderFaultsLeaksNoResources";
 
     private NemesisSaboteurs() {}
 
@@ -40,16 +40,16 @@ final class NemesisSaboteurs {
                         RepeatsATokenForALateClient::new,
                         "under random faults: tokens out of order",
                         CHECK,
-                        "C8_idleNamesCostNoClientMemory",
-                        "F1_tokensRiseWhileANamePassesThroughOneClient",
+                        "C8_idleLocksUseNoClientMemory",
+                        "F1_tokensRiseAcrossHandoffs",
                         "F1_tokensRiseInOrderOfGrantUnderContention",
                         "F4_tokensAreNeverRepeated",
-                        "F5_lostDataIsRefusedAndTheGrantGivenBack",
+                        "F5_grantWithARegressedTokenIsRejectedAndReleased",
                         "G1_underPowerLoss",
                         "G1_underServerRestart",
                         "M1_anyStringUpTo1024BytesIsAName",
                         "M3_differentNamesAreDifferentLocks",
-                        "M4_namespacesAreApart"));
+                        "M4_namespacesAreIsolated"));
     }
 
     private static final class KeepsBuffersOfFailedRequests extends BackendInterceptor {

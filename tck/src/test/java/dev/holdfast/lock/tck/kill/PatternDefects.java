@@ -121,7 +121,7 @@ final class PatternDefects {
                         "return handle.releaseAsync();",
                         "return CompletableFuture.completedFuture(release());",
                         "returning from releaseAsync took",
-                        "A1_callsReturnAtOnceWhileServersAreSilent"),
+                        "A1_callsReturnAtOnceWhileServersAreUnresponsive"),
                 Mutant.of(
                         "sends requests on the thread of an asynchronous caller",
                         "LockClient.java",
@@ -131,7 +131,7 @@ final class PatternDefects {
                                 + " try { return CompletableFuture.completedFuture(acquire(request)); }"
                                 + " catch (Exception e) { return CompletableFuture.failedFuture(e); }",
                         "returning from acquireAsync took",
-                        "A1_callsReturnAtOnceWhileServersAreSilent"),
+                        "A1_callsReturnAtOnceWhileServersAreUnresponsive"),
                 Mutant.of(
                         "keeps the grant of a cancelled call",
                         ASYNC,

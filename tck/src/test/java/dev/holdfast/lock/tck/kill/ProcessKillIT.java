@@ -20,9 +20,7 @@ class ProcessKillIT extends RealTimeKillSupport {
                 new OneTableForEachProcess(), "E1_processesExcludeEachOther", "of its lease left when A was granted");
         assertDetects(new OneTableForEachProcess(), "E5_contendingProcessesNeverOverlap", "is wrong: two holders");
         assertDetects(
-                new OneTableForEachProcess(),
-                "S4_pausedHolderIsLateAndItsWriteIsRefused",
-                "the token after the pause is ");
+                new OneTableForEachProcess(), "S4_pausedHoldersLateWriteIsRejected", "the token after the pause is ");
     }
 
     @Test
@@ -48,11 +46,11 @@ class ProcessKillIT extends RealTimeKillSupport {
     void holderDoesNotKnowBeforeAnotherProcessIsGranted() throws Exception {
         assertDetects(
                 new OneTableForEachProcess(),
-                "S4_stoppedHolderKnowsBeforeAnotherProcessIsGranted",
+                "S4_leaseOfAPausedProcessEndsBeforeTheNextGrant",
                 "the merged history of a holder, a contender and an observer is wrong");
         assertDetects(
                 new OneTableForEachProcess(),
-                "S4_holderOfSilentServersKnowsBeforeAnotherProcessIsGranted",
+                "S4_leaseOnPausedServersEndsBeforeTheNextGrant",
                 "the servers have been paused for more than a lease, but P believes that it holds",
                 // Reported instead if the process was starved of CPU until it lost its lease.
                 "the merged history of a holder, a contender and an observer is wrong");
@@ -60,7 +58,7 @@ class ProcessKillIT extends RealTimeKillSupport {
 
     @Test
     void blocksWaitersBehindAKilledWaiter() throws Exception {
-        assertDetects(new GrantsOnce(), "W8_killedWaiterDoesNotBlockThoseBehind", "the waiter before it was killed");
+        assertDetects(new GrantsOnce(), "W8_killedWaiterDoesNotBlockTheQueue", "the waiter before it was killed");
     }
 
     @Test
@@ -68,7 +66,7 @@ class ProcessKillIT extends RealTimeKillSupport {
         assumeTrue(Runtime.version().feature() >= 21, "Java before 21 has no virtual threads");
         assertDetects(
                 new GrantsOnce(),
-                "P5_virtualThreadsWaitWithoutKeepingTheirCarriers",
+                "P5_waitingVirtualThreadsDoNotPinTheirCarriers",
                 "all 100 virtual threads get the lock");
     }
 

@@ -45,14 +45,14 @@ final class RenewalSaboteurs {
                             }
                         },
                         "no renewal can have been confirmed",
-                        "N2_unansweredRenewalsProlongNothing",
-                        "L10_checkpointAsksForWhatIsLeftAndNoServer",
-                        "N4_prolongingAtTheEdgeOfALeaseIsOneStep",
-                        "L2_heldEndsInTimeWithoutServers",
+                        "N2_unconfirmedRenewalsExtendNoLease",
+                        "L10_checkpointTestsRemainingValidityLocally",
+                        "N4_renewalAtExpiryIsAtomic",
+                        "L2_leaseExpiresOnTimeWithoutServers",
                         "N6_hangingRenewalsDelayNoLossSignal",
-                        "S4_cutOffHolderKnowsBeforeAnotherIsGranted",
-                        "L1_leaseOfNoWholeNumberOfSecondsIsKept",
-                        "P2_distantHolderEndsBeforeANearRivalIsGranted"),
+                        "S4_partitionedHoldersLeaseEndsBeforeTheNextGrant",
+                        "L1_leaseWithAFractionOfASecondIsKept",
+                        "P2_distantHoldersLeaseEndsBeforeTheNextGrant"),
                 Saboteur.of(
                         "treats an error response as a confirmed renewal",
                         () -> new ErrorResponsesTest.Store(
@@ -72,8 +72,8 @@ final class RenewalSaboteurs {
                             }
                         },
                         "an outage of a quarter of the lease caused a loss",
-                        "N3_shortOutageCostsNothing",
-                        "L2_heldEndsInTimeWithoutServers"),
+                        "N3_leaseSurvivesAShortOutage",
+                        "L2_leaseExpiresOnTimeWithoutServers"),
                 Saboteur.of(
                         "renews without checking the owner",
                         () -> new BackendInterceptor() {
@@ -95,7 +95,7 @@ final class RenewalSaboteurs {
                             }
                         },
                         "has nothing to renew",
-                        "N4_refusedRenewalProlongsNobody",
+                        "N4_rejectedRenewalDoesNotExtendTheNextHoldersLease",
                         "F1_tokensRiseAfterRevocation",
                         "R9_renewalDoesNotUndoARevocation"),
                 Saboteur.of(
@@ -122,7 +122,7 @@ final class RenewalSaboteurs {
                         },
                         "which was free, but the result was busy",
                         "N5_noRenewalAfterRelease",
-                        "N5_releaseDuringARenewalIsTheEndOfIt"),
+                        "N5_releaseDuringARenewalEndsTheLease"),
                 Saboteur.of(
                         "restores a lock with a late renewal",
                         () -> new BackendInterceptor() {
@@ -149,7 +149,7 @@ final class RenewalSaboteurs {
                             }
                         },
                         "its late renewal must not restore the lock",
-                        "N5_lateRenewalBringsNothingBack"),
+                        "N5_lateRenewalDoesNotRestoreAReleasedLock"),
                 Saboteur.of(
                         "renews serially",
                         () -> new BackendInterceptor() {
@@ -183,7 +183,7 @@ final class RenewalSaboteurs {
                         },
                         "leases were lost",
                         "N6_hangingRenewalDelaysNoOther",
-                        "N5_releaseDuringARenewalIsTheEndOfIt"));
+                        "N5_releaseDuringARenewalEndsTheLease"));
     }
 
     /** An attempt whose lease can be lengthened later. */

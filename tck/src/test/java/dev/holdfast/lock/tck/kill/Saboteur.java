@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  * @param interceptor creates the defective behaviour anew for each run
  * @param message a fragment of the expected failure message
  * @param detectedBy the check that must detect the defect
- * @param mayFail all checks that may fail, including {@code detectedBy}; names omit the prefix {@code required_}
+ * @param mayFail all checks that may fail, including {@code detectedBy}
  */
 record Saboteur(
         String name,

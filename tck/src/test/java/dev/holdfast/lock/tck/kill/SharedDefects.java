@@ -61,7 +61,7 @@ final class SharedDefects {
                         ADMITS_READER,
                         "owner.shared()",
                         "with readers",
-                        "G6_faultsAtRandomBreakNoPromise",
+                        "G6_guaranteesHoldUnderRandomFaults",
                         EXCLUSION),
                 Mutant.of(
                         "gives a writer a reader's queue position",
@@ -106,7 +106,7 @@ final class SharedDefects {
                         "boolean shared = isShared(name); boolean freed = remove(name, owner); serveQueue(name);"
                                 + " if (shared) { locks.putIfAbsent(name, new ArrayList<>()); }",
                         "still have",
-                        "H2_readersLeaveNothingBehind"),
+                        "H2_readersLeaveNoEntriesOnTheServers"),
                 Mutant.of(
                         "admits waiting readers one by one",
                         TABLE,
@@ -120,42 +120,42 @@ final class SharedDefects {
                         RESPECTS_QUEUE,
                         "if (admits(owner)) {",
                         "serving a writer among readers",
-                        "H4_writerGetsInAmongReaders"),
+                        "H4_readersDoNotStarveAWriter"),
                 Mutant.of(
                         "lets a reader use its own client's queue entry",
                         TABLE,
                         RESPECTS_QUEUE,
                         "if (admits(owner) && (!queues.containsKey(name) || queues.get(name).element().link == link)) {",
                         "holding back B's readers",
-                        "H4_waitingWriterHoldsNewReadersBack"),
+                        "H4_waitingWriterBlocksNewReaders"),
                 Mutant.of(
                         "queues writers ahead of readers",
                         TABLE,
                         "queue.add(waiter);",
                         "queue.add(waiter); List<Waiter> readers = queue.stream().filter(each -> each.owner.shared()).toList(); queue.removeAll(readers); queue.addAll(readers);",
                         "each writer held it briefly",
-                        "H4_readerGetsInAmongWriters"),
+                        "H4_writersDoNotStarveAReader"),
                 Mutant.of(
                         "keeps a writer queued that gave up",
                         TABLE,
                         "if (leaveQueue && queue != null",
                         "if (leaveQueue && !isShared(name) && queue != null",
                         "should have ended",
-                        "H4_writerThatGaveUpHoldsNoReaderBack"),
+                        "H4_writerThatGaveUpStopsBlockingReaders"),
                 Mutant.of(
                         "drops a crashed writer only from a free lock",
                         TABLE,
                         KEEPS_LIVE_WRITER,
                         "true",
                         "the waiting writer has gone",
-                        "H4_crashedWriterHoldsNoReaderBack"),
+                        "H4_crashedWriterStopsBlockingReaders"),
                 Mutant.of(
                         "drops a silent writer only from a free lock",
                         TABLE,
                         KEEPS_LIVE_WRITER,
                         "true",
                         "the waiting writer has gone",
-                        "H4_silentWriterHoldsNoReaderBack"),
+                        "H4_unresponsiveWriterStopsBlockingReaders"),
                 Mutant.of(
                         "lets an upgrade wait",
                         READERS,
@@ -169,14 +169,14 @@ final class SharedDefects {
                         "if (held != null && owner != null) {",
                         "if (held != null && owner != null && !attempt.shared()) {",
                         "the result was busy",
-                        "H5_readInsideAWriteKeepsOthersOut"),
+                        "H5_readInsideAWriteKeepsTheLockExclusive"),
                 Mutant.of(
                         "sends a nested read to the server",
                         READERS,
                         "owner == null ? null : lock.reenter(owner, attempt.caller().thread())",
                         "null",
                         "did not reenter it",
-                        "H5_nestedReadsLeaveNoRenewal"),
+                        "H5_reentrantReadsLeaveNoRenewal"),
                 Mutant.of(
                         "reports the latest reader as the holder",
                         TABLE,
@@ -190,7 +190,7 @@ final class SharedDefects {
                                 "if (!known.effective().sharedLocks()) {",
                                 "if (false) {",
                                 "was not refused",
-                                "H7_sharedRequestIsRefusedWithoutTheClaim")
+                                "H7_sharedRequestIsRefusedIfUnsupported")
                         .onMinimalBackend());
     }
 
@@ -207,8 +207,8 @@ final class SharedDefects {
                             }
                         },
                         "sharedLocks is effective",
-                        "D4_effectiveClaimsNoMoreThanDeclared",
-                        "D5_effectiveNeedsNothingAndLoweredClaimsAreExplained"),
+                        "D4_effectiveGuaranteesDoNotExceedDeclaredOnes",
+                        "D5_effectiveGuaranteesAreUnconditionalAndExplained"),
                 Saboteur.of(
                         "frees the lock when its latest reader leaves",
                         () -> new BackendInterceptor() {
@@ -282,7 +282,7 @@ final class SharedDefects {
                             }
                         },
                         "waking the waiter",
-                        "H5_nestedReadsLeaveNoRenewal"),
+                        "H5_reentrantReadsLeaveNoRenewal"),
                 Saboteur.of(
                         "revokes all readers together",
                         () -> new BackendInterceptor() {
@@ -317,7 +317,7 @@ final class SharedDefects {
                         "loses readers in an election",
                         ForgetsReaders::new,
                         "a waiter was granted the lock that A holds",
-                        "G4_minorityIsLostWhileOneHoldsAndOthersWait",
+                        "G4_waitersAreServedWhileAMinorityIsDown",
                         EXCLUSION),
                 Saboteur.of(
                         "loses readers when a node is lost",

@@ -62,7 +62,7 @@ class StalledBackendTest {
     @Test
     void checksOfOtherRulesPassIfALeaseExpires() {
         String checks =
-                "E1_second.*|E1_contenders.*|E2_.*|E4_.*|E5_counter.*|F6_.*|L2_.*|O2_.*|R1_.*|R2_.*|S4_cutOff.*";
+                "E1_second.*|E1_simultaneous.*|E2_.*|E4_.*|E5_counter.*|F6_.*|L2_.*|O2_.*|R1_.*|R2_.*|S4_partitioned.*";
         Report report = DirectRun.of(
                 new BackendInterceptor() {
                     @Override
@@ -150,7 +150,7 @@ class StalledBackendTest {
                     }
                 }.harness(true, true),
                 Catalog.gate(),
-                "L4_tooShortALeaseIsRoundedUp",
+                "L4_leaseBelowTheMinimumIsRoundedUp",
                 reports);
         assertThat(stalled).isNotEmpty();
         assertThat(report.count(CheckResult.Outcome.PASSED))
@@ -171,12 +171,12 @@ class StalledBackendTest {
     void gateRejectsAnUnconfirmedReleaseThatNoStallExplains() {
         assertThat(withReleasesUnconfirmedAfter(Duration.ZERO).failures())
                 .as("an interleaving needs no confirmed release, and an error blames no rule")
-                .extracting(failure -> failure.label() + " " + failure.check().shortName())
-                .containsExactly("inconclusive R2_repeatedReleaseChangesNothing");
+                .extracting(failure -> failure.label() + " " + failure.check().name())
+                .containsExactly("inconclusive R2_releaseIsIdempotent");
         assertThat(withReleasesUnconfirmedAfter(Duration.ofSeconds(3)).failures())
                 .as("the checks whose clients have used up their allowance")
-                .extracting(failure -> failure.check().shortName())
-                .containsExactly("R2_repeatedReleaseChangesNothing");
+                .extracting(failure -> failure.check().name())
+                .containsExactly("R2_releaseIsIdempotent");
     }
 
     private Report withReleasesUnconfirmedAfter(Duration timeout) {
@@ -190,7 +190,7 @@ class StalledBackendTest {
                     }
                 }.harness(true, true),
                 Catalog.gate(),
-                "R2_repeatedReleaseChangesNothing|G8_handoffRacesWithRevocation",
+                "R2_releaseIsIdempotent|G8_handoffRacesWithRevocation",
                 reports);
     }
 

@@ -44,7 +44,7 @@ class UnknownOutcomesTest {
         assertThat(report.failures())
                 .isNotEmpty()
                 .extracting(failure ->
-                        failure.check().shortName() + ": " + failure.result().finding())
+                        failure.check().name() + ": " + failure.result().finding())
                 .filteredOn(finding -> finding.contains(CheckRunner.VIOLATION) || finding.contains("do not allow"))
                 .isEmpty();
     }

@@ -64,8 +64,9 @@ class VerdictTest {
         assertThat(report.count(CheckResult.Outcome.MISSING)).isZero();
         assertThat(report.results().keySet())
                 .allMatch(check -> check.category() == Category.SAFETY)
-                .extracting(Check::shortName)
-                .contains("E1_secondClientIsRefused", "F1_tokensRiseAcrossClients", "G6_faultsAtRandomBreakNoPromise");
+                .extracting(Check::name)
+                .contains(
+                        "E1_secondClientIsRefused", "F1_tokensRiseAcrossClients", "G6_guaranteesHoldUnderRandomFaults");
         assertThat(Files.readString(reports.resolve("dev.holdfast.lock.tck.UriTck.json")))
                 .contains("\"profile\": \"safety\"", "\"node-loss-tolerance\": \"passed\"", "\"category\": \"safety\"");
     }
@@ -131,7 +132,7 @@ class VerdictTest {
                         return steal(client, attempt, deadline);
                     }
                 },
-                "W2_waitsEndInTimeAlthoughServersFallSilent");
+                "W2_waitsEndInTimeWhenServersStopResponding");
         assertThat(report.failures()).singleElement().satisfies(failure -> {
             assertThat(failure.check().condition()).isNotEqualTo(Condition.NO_FAULT);
             assertThat(failure.condition()).isEqualTo(Condition.NO_FAULT);
@@ -231,7 +232,7 @@ class VerdictTest {
                         throw new BackendException(BackendException.Kind.UNAVAILABLE, "overloaded", null);
                     }
                 },
-                "C8_idleNamesCostNoClientMemory");
+                "C8_idleLocksUseNoClientMemory");
         assertThat(report.failures())
                 .singleElement()
                 .satisfies(failure -> assertThat(failure.result().violated()).containsExactly(Property.PROGRESS));
@@ -246,7 +247,7 @@ class VerdictTest {
                         return false;
                     }
                 },
-                "G4_minorityIsLost.*");
+                "G4_.*MinorityIsDown");
         assertThat(statuses(report)).containsExactly(Status.NOT_TESTED, Status.FAILED, Status.NOT_TESTED);
     }
 
@@ -283,7 +284,7 @@ class VerdictTest {
                 return Collections.min(List.of(requested, Duration.ofSeconds(5)));
             }
         };
-        Report report = run(cluster, "G4_minorityIsLost.*");
+        Report report = run(cluster, "G4_.*MinorityIsDown");
         assertThat(report.headlines().get(0).detail()).contains("1 failed for another reason");
     }
 
@@ -297,7 +298,7 @@ class VerdictTest {
                 }
             }
         };
-        assertThat(statuses(run(cluster, "G4_pausedMinority.*")).get(0)).isEqualTo(Status.FAILED);
+        assertThat(statuses(run(cluster, "G4_resumedMinority.*")).get(0)).isEqualTo(Status.FAILED);
     }
 
     @ParameterizedTest
@@ -337,7 +338,7 @@ class VerdictTest {
                         return ReleaseOutcome.UNKNOWN;
                     }
                 },
-                "G4_minorityIsLost.*");
+                "G4_.*MinorityIsDown");
         assertThat(report.failures()).extracting(Failure::label).containsExactly("liveness");
         assertThat(statuses(report)).containsOnly(Status.NOT_TESTED);
     }

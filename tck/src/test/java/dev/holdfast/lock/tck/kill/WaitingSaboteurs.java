@@ -32,8 +32,8 @@ final class WaitingSaboteurs {
                             }
                         },
                         "for unresponsive servers",
-                        "W2_waitsEndInTimeAlthoughServersFallSilent",
-                        "W2_slowNetworkIsNotSilence"),
+                        "W2_waitsEndInTimeWhenServersStopResponding",
+                        "W2_slowNetworkIsNotReportedAsUnavailable"),
                 Saboteur.of(
                         "treats a slow network as an outage",
                         () -> new BackendInterceptor() {
@@ -47,7 +47,7 @@ final class WaitingSaboteurs {
                             }
                         },
                         "from healthy servers and got LockUnavailableException",
-                        "W2_slowNetworkIsNotSilence"),
+                        "W2_slowNetworkIsNotReportedAsUnavailable"),
                 Saboteur.of(
                                 "starves other clients",
                                 () -> new BackendInterceptor() {
@@ -102,7 +102,7 @@ final class WaitingSaboteurs {
                                     }
                                 },
                                 "grants to callers of A",
-                                "W11_busyClientLeavesOthersTheirTurn")
+                                "W11_busyClientDoesNotStarveOthers")
                         .onUnfairServer(),
                 Saboteur.of(
                         "counts latency against a zero wait",
@@ -123,7 +123,7 @@ final class WaitingSaboteurs {
                         },
                         "but the result was busy",
                         "W1_latencyDoesNotCountAgainstZeroWait",
-                        "N5_releaseDuringARenewalIsTheEndOfIt"),
+                        "N5_releaseDuringARenewalEndsTheLease"),
                 Saboteur.of(
                         "delays a zero wait",
                         () -> new BackendInterceptor() {
@@ -151,8 +151,8 @@ final class WaitingSaboteurs {
                                 "",
                                 "W5_grantedSoonAfterRelease",
                                 "W10_oppositeOrderEndsWithinTheLimits",
-                                "W8_waiterThatGivesUpDoesNotBlockThoseBehind",
-                                "W11_busyClientLeavesOthersTheirTurn")
+                                "W8_waiterThatGivesUpDoesNotBlockTheQueue",
+                                "W11_busyClientDoesNotStarveOthers")
                         .onUnfairServer(),
                 Saboteur.of(
                                 "loses early notifications",
@@ -207,7 +207,7 @@ final class WaitingSaboteurs {
                             void leave(Client client, AcquireResult.Place place, long deadline) {}
                         },
                         "",
-                        "W8_waiterThatGivesUpDoesNotBlockThoseBehind",
+                        "W8_waiterThatGivesUpDoesNotBlockTheQueue",
                         "C1_closingEndsWaiters",
                         "L6_fixedLeaseIsLostAtItsEnd",
                         "L7_maxHoldEndsARenewedLease",
@@ -243,8 +243,8 @@ final class WaitingSaboteurs {
                         },
                         "the order of the clients' first waiters",
                         "W9_servedInOrderOfArrival",
-                        "E6_inspectionTellsWhoHoldsAndWhoWaits",
-                        "W11_busyClientLeavesOthersTheirTurn",
+                        "E6_inspectionReportsHolderAndWaiters",
+                        "W11_busyClientDoesNotStarveOthers",
                         "W12_distantWaiterIsNotStarvedByANearClient"));
     }
 }

@@ -41,13 +41,13 @@ enum RedisVariant implements Variant {
     HANDOFF_SET_THEN_EXPIRE("G8_handoffRacesWithExpiry", "request 2 of a handoff", "never expired"),
     HANDOFF_THEN_TOKEN("G8_handoffRacesWithRevocation", "request 2 of a handoff", "larger token"),
 
-    ACQUIRE_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after an acquire"),
-    ACQUIRE_ROUNDS_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1437 ms", "after an acquire"),
-    RENEW_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after a renewal"),
-    HANDOFF_TRUNCATES_TO_SECONDS("L1_leaseOfNoWholeNumberOfSecondsIsKept", "1900 ms", "after a handoff"),
+    ACQUIRE_TRUNCATES_TO_SECONDS("L1_leaseWithAFractionOfASecondIsKept", "1900 ms", "after an acquire"),
+    ACQUIRE_ROUNDS_TO_SECONDS("L1_leaseWithAFractionOfASecondIsKept", "1437 ms", "after an acquire"),
+    RENEW_TRUNCATES_TO_SECONDS("L1_leaseWithAFractionOfASecondIsKept", "1900 ms", "after a renewal"),
+    HANDOFF_TRUNCATES_TO_SECONDS("L1_leaseWithAFractionOfASecondIsKept", "1900 ms", "after a handoff"),
 
-    TIMESTAMP_BETWEEN_REQUESTS("P2_distantHolderEndsBeforeANearRivalIsGranted", "latency, after an acquire"),
-    HANDOFF_TIMESTAMP_AFTER_RESPONSE("P2_distantHolderEndsBeforeANearRivalIsGranted", "latency, after a handoff"),
+    TIMESTAMP_BETWEEN_REQUESTS("P2_distantHoldersLeaseEndsBeforeTheNextGrant", "latency, after an acquire"),
+    HANDOFF_TIMESTAMP_AFTER_RESPONSE("P2_distantHoldersLeaseEndsBeforeTheNextGrant", "latency, after a handoff"),
     CHECK_TIMESTAMP_AFTER_RESPONSE("P2_checkAndRenewalAreTimestampedBeforeTheirRequest", "Hold.check takes"),
     RENEW_TIMESTAMP_AFTER_RESPONSE("P2_checkAndRenewalAreTimestampedBeforeTheirRequest", "Hold.renew takes");
 

@@ -73,7 +73,7 @@ class SeededBugsIT {
     void revocationIsNotTestedWithoutItsHook(@TempDir Path reports) {
         String checks = Catalog.checks().stream()
                 .filter(check -> check.condition() == Condition.REVOCATION)
-                .map(Check::shortName)
+                .map(Check::name)
                 .collect(Collectors.joining("|"));
         Harness complete = servers.harness(RedisVariant.ATOMIC);
         Harness withoutHook = new Harness() {

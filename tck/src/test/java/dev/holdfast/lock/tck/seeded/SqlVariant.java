@@ -29,13 +29,13 @@ enum SqlVariant implements Variant {
     FAILED_RENEWAL_IS_ONLY_LOGGED("G1_underConnectionResetAtEachRequest", "of a renewal was hit by", "two holders"),
     TIMEOUT_COUNTS_AS_A_GRANT("G1_underReplyLostAtEachRequest", "request 2 of an acquire of a busy lock lost its"),
 
-    RENEW_RETAKES_FREE_LOCK("N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone"),
-    RELEASE_WRITES_BACK_ITS_TOKEN("G8_requestArrivesAfterARivalHasComeAndGone"),
-    HANDOFF_TAKES_FREE_LOCK("G8_requestArrivesAfterARivalHasComeAndGone"),
+    RENEW_RETAKES_FREE_LOCK("N4_expiredLeaseIsNotRenewedAfterAnotherHoldersRelease"),
+    RELEASE_WRITES_BACK_ITS_TOKEN("G8_requestArrivesAfterAnotherHoldersRelease"),
+    HANDOFF_TAKES_FREE_LOCK("G8_requestArrivesAfterAnotherHoldersRelease"),
 
-    TAKEOVER_ADDS_TO_OLD_EXPIRY("L1_leaseCountsFromTheGrantWhateverCameBefore"),
-    ROW_KEEPS_FIRST_LEASE("L1_leaseCountsFromTheGrantWhateverCameBefore"),
-    LEASE_COUNTS_FROM_THE_CALL("L1_leaseCountsFromTheGrantWhateverCameBefore"),
+    TAKEOVER_ADDS_TO_OLD_EXPIRY("L1_leaseHasItsFullLengthAfterAWaitOrAnotherLease"),
+    ROW_KEEPS_FIRST_LEASE("L1_leaseHasItsFullLengthAfterAWaitOrAnotherLease"),
+    LEASE_COUNTS_FROM_THE_CALL("L1_leaseHasItsFullLengthAfterAWaitOrAnotherLease"),
 
     EXPIRY_JUDGED_BY_RIVALS_LEASE("L1_leasesOfEveryMagnitudeAreKept"),
     LEASE_IN_INT_MILLISECONDS("L1_leasesOfEveryMagnitudeAreKept"),

@@ -15,7 +15,7 @@ import java.util.Set;
  */
 public record Check(String family, Method method, List<String> rules) {
     /** The name of the check that kills a minority of the nodes. */
-    public static final String MINORITY_LOSS = "required_G4_minorityIsLostWhileOneHoldsAndOthersWait";
+    public static final String MINORITY_LOSS = "G4_waitersAreServedWhileAMinorityIsDown";
 
     private static final Set<String> TOKEN_RULES = Set.of("F1", "F2", "F4", "F5", "F6", "G2", "H3");
 
@@ -23,23 +23,17 @@ public record Check(String family, Method method, List<String> rules) {
         return method.getName();
     }
 
-    /** Returns the name without the prefix {@code required_}. */
-    public String shortName() {
-        return name().replaceFirst("^required_", "");
-    }
-
     /** Returns whether the selector is the check's family, one of its rules, or its name. */
     public boolean matches(String selector) {
         return family.equalsIgnoreCase(selector)
                 || rules.contains(selector.toUpperCase(Locale.ROOT))
-                || name().equals(selector)
-                || shortName().equals(selector);
+                || name().equals(selector);
     }
 
-    /** Returns the {@link Title}, or the short name if the check has none. */
+    /** Returns the {@link Title}, or the name if the check has none. */
     public String title() {
         Title title = method.getAnnotation(Title.class);
-        return title == null ? shortName() : title.value();
+        return title == null ? name() : title.value();
     }
 
     /** Returns the condition that the check creates; see {@link Under}. */

@@ -36,7 +36,7 @@ public interface ClientFaultChecks {
     @Under(Condition.CLIENT_CRASH)
     @ForAdapters
     @WithReaders
-    default void required_G1_underClientCrash(CheckContext ctx) throws Exception {
+    default void G1_underClientCrash(CheckContext ctx) throws Exception {
         FaultScenario.runInEachMode(ctx, Fault.CLIENT_CRASH, scenario -> {
             Modes modes = scenario.modes();
             TestClient a = ctx.newClient();
@@ -59,7 +59,7 @@ public interface ClientFaultChecks {
     @Under(Condition.CLIENT_PAUSE)
     @ForAdapters
     @WithReaders
-    default void required_G1_underClientPause(CheckContext ctx) throws Exception {
+    default void G1_underClientPause(CheckContext ctx) throws Exception {
         FaultScenario.runInEachMode(ctx, Fault.CLIENT_PAUSE, scenario -> {
             Modes modes = scenario.modes();
             TestClient b = ctx.newClient();
@@ -91,7 +91,7 @@ public interface ClientFaultChecks {
     @Under(Condition.CLIENT_PARTITION)
     @ForAdapters
     @WithReaders
-    default void required_G1_underClientPartition(CheckContext ctx) throws Exception {
+    default void G1_underClientPartition(CheckContext ctx) throws Exception {
         FaultScenario.runInEachMode(ctx, Fault.CLIENT_PARTITION, scenario -> {
             Modes modes = scenario.modes();
             TestClient a = ctx.newImpatientClient().warmUp();
@@ -126,7 +126,7 @@ public interface ClientFaultChecks {
     @Under(Condition.CONNECTION_RESET)
     @ForAdapters
     @WithReaders
-    default void required_G1_underConnectionReset(CheckContext ctx) throws Exception {
+    default void G1_underConnectionReset(CheckContext ctx) throws Exception {
         FaultScenario.runInEachMode(ctx, Fault.CONNECTION_RESET, scenario -> {
             Modes modes = scenario.modes();
             TestClient a = ctx.newImpatientClient().warmUp();
@@ -170,7 +170,7 @@ public interface ClientFaultChecks {
     @Under(Condition.LOST_RESPONSE)
     @ForAdapters
     @WithReaders(gate = Modes.SHARED_HOLDER)
-    default void required_G1_underReplyLost(CheckContext ctx) throws Exception {
+    default void G1_underReplyLost(CheckContext ctx) throws Exception {
         FaultScenario.runInEachMode(ctx, Fault.REPLY_LOST, scenario -> {
             Modes modes = scenario.modes();
             TestClient a = ctx.newImpatientClient().warmUp();
@@ -205,7 +205,7 @@ public interface ClientFaultChecks {
     @Under(Condition.TIMED_OUT_REQUEST)
     @ForAdapters
     @WithReaders
-    default void required_G1_underLateRequest(CheckContext ctx) throws Exception {
+    default void G1_underLateRequest(CheckContext ctx) throws Exception {
         FaultScenario.runInEachMode(ctx, Fault.LATE_REQUEST, scenario -> {
             Modes modes = scenario.modes();
             TestClient a = ctx.newImpatientClient().warmUp();

@@ -39,7 +39,7 @@ public interface CrossProcessChecks {
     @Test
     @Rule({"E1", "E3"})
     @Title("Separate processes exclude each other")
-    default void required_E1_processesExcludeEachOther(CheckContext ctx) throws Exception {
+    default void E1_processesExcludeEachOther(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -74,7 +74,7 @@ public interface CrossProcessChecks {
     @Test
     @Rule({"E5", "F1"})
     @Title("Contending processes never hold the lock together")
-    default void required_E5_contendingProcessesNeverOverlap(CheckContext ctx) throws Exception {
+    default void E5_contendingProcessesNeverOverlap(CheckContext ctx) throws Exception {
         History history = new History();
         String x = ctx.newLockName();
         int rounds = ctx.rounds(40, 500);
@@ -94,7 +94,7 @@ public interface CrossProcessChecks {
     @Rule({"E1", "S4", "F1"})
     @Title("A paused process's lease ends before another process gets the lock")
     @Under(Condition.CLIENT_PAUSE)
-    default void required_S4_stoppedHolderKnowsBeforeAnotherProcessIsGranted(CheckContext ctx) throws Exception {
+    default void S4_leaseOfAPausedProcessEndsBeforeTheNextGrant(CheckContext ctx) throws Exception {
         assertOneHolderAtATime(ctx, (holder, held) -> {
             ctx.history().clientFault(CLIENT_PAUSE, "P");
             holder.stop();
@@ -111,8 +111,7 @@ public interface CrossProcessChecks {
     @Rule({"E1", "S4", "F1"})
     @Title("When the servers pause, a lease ends before another process gets the lock")
     @Under(Condition.SERVER_PAUSE)
-    default void required_S4_holderOfSilentServersKnowsBeforeAnotherProcessIsGranted(CheckContext ctx)
-            throws Exception {
+    default void S4_leaseOnPausedServersEndsBeforeTheNextGrant(CheckContext ctx) throws Exception {
         assertOneHolderAtATime(ctx, (holder, held) -> {
             ctx.servers().pause();
             assertTrue(
@@ -174,7 +173,7 @@ public interface CrossProcessChecks {
     @Rule({"S4", "F1", "S5"})
     @Title("A paused holder loses its lease, and its late write is rejected")
     @Under(Condition.CLIENT_PAUSE)
-    default void required_S4_pausedHolderIsLateAndItsWriteIsRefused(CheckContext ctx) throws Exception {
+    default void S4_pausedHoldersLateWriteIsRejected(CheckContext ctx) throws Exception {
         History history = new History();
         TakerProcess process = Processes.start(ctx, "P", history);
         TestClient a = ctx.newClient();
@@ -229,7 +228,7 @@ public interface CrossProcessChecks {
     @Rule({"L8", "W5"})
     @Title("A killed holder blocks others only until its lease expires")
     @Under(Condition.CLIENT_CRASH)
-    default void required_L8_killedHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
+    default void L8_killedHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -255,7 +254,7 @@ public interface CrossProcessChecks {
     @Rule({"W8", "W5"})
     @Title("A killed waiter does not block the waiters behind it")
     @Under(Condition.CLIENT_CRASH)
-    default void required_W8_killedWaiterDoesNotBlockThoseBehind(CheckContext ctx) throws Exception {
+    default void W8_killedWaiterDoesNotBlockTheQueue(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -289,7 +288,7 @@ public interface CrossProcessChecks {
     @Test
     @Rule("C7")
     @Title("A process can exit without closing its client")
-    default void required_C7_processEndsWithoutClosing(CheckContext ctx) throws Exception {
+    default void C7_processEndsWithoutClosing(CheckContext ctx) throws Exception {
         TakerProcess process = Processes.start(ctx, "P", new History());
         Processes.assertAcquires(ctx, process, ctx.newLockName(), Duration.ZERO);
         process.send("leave");

@@ -49,7 +49,7 @@ public interface DiscoveryChecks {
     @Test
     @Rule("D1")
     @Title("Exactly one provider is found for the scheme")
-    default void required_D1_foundUnderItsSchemeOnce(CheckContext ctx) throws Exception {
+    default void D1_schemeHasExactlyOneProvider(CheckContext ctx) throws Exception {
         String scheme = ctx.newRoute().provider().scheme();
         assertTrue(
                 scheme.matches("[a-z0-9-]+"),
@@ -70,7 +70,7 @@ public interface DiscoveryChecks {
     @Test
     @Rule("D1")
     @Title("The provider has a marker file for shaded jars")
-    default void required_D1_markedForShadedJars(CheckContext ctx) throws Exception {
+    default void D1_providerHasAMarkerFileForShadedJars(CheckContext ctx) throws Exception {
         String marker = "META-INF/holdfast/" + ctx.newRoute().provider().scheme();
         assertTrue(
                 DiscoveryChecks.class.getClassLoader().getResource(marker) != null,
@@ -81,7 +81,7 @@ public interface DiscoveryChecks {
     @Test
     @Rule("D2")
     @Title("An unknown option is rejected by name")
-    default void required_D2_unknownOptionIsRefusedNamingIt(CheckContext ctx) throws Exception {
+    default void D2_unknownOptionIsRejectedByName(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         String message = problemsOfOpening(ctx, route, ctx.options(route, "no-such-option=1"));
         assertTrue(message.contains("no-such-option"), "the message does not name the unknown option: %s", message);
@@ -95,7 +95,7 @@ public interface DiscoveryChecks {
     @EngineCheck
     @Rule("D2")
     @Title("Options are validated before a server is contacted")
-    default void required_D2_optionsAreCheckedBeforeServersAreCalled(CheckContext ctx) throws Exception {
+    default void D2_optionsAreValidatedBeforeConnecting(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         route.cut();
         String message = problemsOfOpening(ctx, route, ctx.options(route, "no-such-option=1"));
@@ -109,7 +109,7 @@ public interface DiscoveryChecks {
     @EngineCheck
     @Rule("D3")
     @Title("All invalid options are reported together")
-    default void required_D3_allProblemsAreReportedTogether(CheckContext ctx) throws Exception {
+    default void D3_allProblemsAreReportedTogether(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         String message = problemsOfOpening(
                 ctx, route, ctx.options(route, "no-such-option=1", "operation-timeout=soon", "namespace=a b"));
@@ -136,7 +136,7 @@ public interface DiscoveryChecks {
     @Test
     @Rule("D4")
     @Title("The effective guarantees do not exceed the declared ones")
-    default void required_D4_effectiveClaimsNoMoreThanDeclared(CheckContext ctx) throws Exception {
+    default void D4_effectiveGuaranteesDoNotExceedDeclaredOnes(CheckContext ctx) throws Exception {
         LockGuarantees declared = ctx.declared();
         LockGuarantees effective = ctx.effective();
         Route route = ctx.newRoute();
@@ -169,7 +169,7 @@ public interface DiscoveryChecks {
     @Test
     @Rule("D5")
     @Title("The effective guarantees are unconditional, and lowered claims are explained")
-    default void required_D5_effectiveNeedsNothingAndLoweredClaimsAreExplained(CheckContext ctx) throws Exception {
+    default void D5_effectiveGuaranteesAreUnconditionalAndExplained(CheckContext ctx) throws Exception {
         LockClient client = ctx.newClient().lockClient();
         assertTrue(
                 client.guarantees().needs().isEmpty(),
@@ -188,7 +188,7 @@ public interface DiscoveryChecks {
     @EngineCheck
     @Rule("D6")
     @Title("A client does not open if a requirement is not met")
-    default void required_D6_unmetRequirementIsRefusedAtOpening(CheckContext ctx) throws Exception {
+    default void D6_unmetRequirementIsRefusedAtOpening(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         Require require = unmetRequirement(ctx);
         try (LockClient client = ctx.openClient(route, ctx.options(route), require)) {
@@ -228,7 +228,7 @@ public interface DiscoveryChecks {
     @Exclusive
     @Rule("D7")
     @Title("Secrets are not shown")
-    default void required_D7_secretsAreNotShown(CheckContext ctx) throws Exception {
+    default void D7_secretsAreNotShown(CheckContext ctx) throws Exception {
         Route route = ctx.newRoute();
         // Use a separate namespace, because entries of an authenticated client may be inaccessible to others.
         LockOptions options = route.options()

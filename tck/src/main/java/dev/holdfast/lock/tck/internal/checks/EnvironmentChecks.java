@@ -37,7 +37,7 @@ public interface EnvironmentChecks {
     @Under(Condition.CLIENT_SETTINGS)
     @ForAdapters
     @Rule({"E1", "M1"})
-    default void required_E1_timeZoneLocaleAndCharsetDoNotMatter(CheckContext ctx) throws Exception {
+    default void E1_timeZoneLocaleAndCharsetDoNotMatter(CheckContext ctx) throws Exception {
         String settings = foreignSettings();
         String variable = "JAVA_TOOL_OPTIONS";
         TakerProcess process = Processes.start(
@@ -102,7 +102,7 @@ public interface EnvironmentChecks {
     @Title("Clients exclude each other although their monotonic clocks have different origins")
     @Under(Condition.CLIENT_CLOCK)
     @Rule({"E1", "L2"})
-    default void required_E1_originOfTheMonotonicClockDoesNotMatter(CheckContext ctx) throws Exception {
+    default void E1_originOfTheMonotonicClockDoesNotMatter(CheckContext ctx) throws Exception {
         Processes.assumeSupported(ctx);
         TestClient a = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         TestClient b = BackendDriver.newClient(ctx, Duration.ofHours(1));

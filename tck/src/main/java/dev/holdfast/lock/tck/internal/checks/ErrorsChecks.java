@@ -27,7 +27,7 @@ public interface ErrorsChecks {
     @Rule("X1")
     @Title("Refused connections are reported as unavailable")
     @Under(Condition.CONNECTION_RESET)
-    default void required_X1_refusedConnectionsAreUnavailable(CheckContext ctx) throws Exception {
+    default void X1_refusedConnectionsAreUnavailable(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         a.resetConnections();
         for (Duration wait : List.of(Duration.ZERO, Duration.ofMillis(300))) {
@@ -53,7 +53,7 @@ public interface ErrorsChecks {
     @Rule({"X1", "W2", "P1"})
     @Title("Unreachable servers are reported as unavailable in time")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_X1_silentServersAreUnavailableInTime(CheckContext ctx) throws Exception {
+    default void X1_unresponsiveServersAreUnavailableInTime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         a.partition();
         for (Duration wait : List.of(
@@ -75,7 +75,7 @@ public interface ErrorsChecks {
     @Rule({"X1", "X5"})
     @Title("Paused servers are reported as unavailable")
     @Under(Condition.SERVER_PAUSE)
-    default void required_X1_pausedServersAreUnavailable(CheckContext ctx) throws Exception {
+    default void X1_pausedServersAreUnavailable(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         String x = ctx.newLockName();
         ctx.servers().pause();
@@ -89,7 +89,7 @@ public interface ErrorsChecks {
     @Rule({"X1", "X5"})
     @Title("A client works again after a server restart")
     @Under(Condition.SERVER_CRASH)
-    default void required_X5_sameClientWorksAfterAServerRestart(CheckContext ctx) throws Exception {
+    default void X5_sameClientWorksAfterAServerRestart(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         ctx.servers().kill();
         a.assertUnavailable(ctx.request(ctx.newLockName()).waitUpTo(Duration.ofMillis(300)), "the servers are down");
@@ -110,7 +110,7 @@ public interface ErrorsChecks {
     @Rule("X2")
     @Title("A waiter retries unavailable servers until its wait limit")
     @Under(Condition.CONNECTION_RESET)
-    default void required_X2_unavailableIsTriedAgainUntilTheLimit(CheckContext ctx) throws Exception {
+    default void X2_unavailableServersAreRetriedUntilTheLimit(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         a.resetConnections();
         Task<Lease> waiter = ctx.startTask(
@@ -128,7 +128,7 @@ public interface ErrorsChecks {
     @Rule("X5")
     @Title("A client works again after a network outage")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_X5_sameClientWorksAfterAnOutage(CheckContext ctx) throws Exception {
+    default void X5_sameClientWorksAfterAnOutage(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         for (int i = 0; i < ctx.rounds(2, 10); i++) {
             if (i % 2 == 0) {

@@ -32,7 +32,7 @@ public interface ExclusionChecks {
     @Rule("E1")
     @Title("A second client cannot acquire a held lock")
     @ForAdapters
-    default void required_E1_secondClientIsRefused(CheckContext ctx) throws Exception {
+    default void E1_secondClientIsRefused(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -46,7 +46,7 @@ public interface ExclusionChecks {
     @Rule({"E1", "E2"})
     @Title("Simultaneous requests are granted one at a time")
     @ForAdapters
-    default void required_E1_contendersWhoAskAtOnceAreGrantedOneByOne(CheckContext ctx) throws Exception {
+    default void E1_simultaneousRequestsAreGrantedOneAtATime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         for (String x : ctx.newLockNames(ctx.rounds(5, 40))) {
@@ -73,7 +73,7 @@ public interface ExclusionChecks {
     @Rule({"E1", "L1"})
     @Title("A lock stays held across a server restart")
     @Under(Condition.SERVER_CRASH)
-    default void required_E1_heldAcrossServerRestart(CheckContext ctx) throws Exception {
+    default void E1_heldAcrossServerRestart(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().exclusion().contains(Fault.SERVER_RESTART), "exclusion across SERVER_RESTART");
         TestClient a = ctx.newLongLivedClient();
@@ -108,7 +108,7 @@ public interface ExclusionChecks {
     @Rule("E2")
     @Title("A second caller of the same client cannot acquire a held lock")
     @ForAdapters
-    default void required_E2_secondCallerOfTheSameClientIsRefused(CheckContext ctx) throws Exception {
+    default void E2_secondCallerOfTheSameClientIsRefused(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -139,7 +139,7 @@ public interface ExclusionChecks {
     @Rule("E3")
     @Title("A released lock is free for every client")
     @ForAdapters
-    default void required_E3_freeForEveryClientAfterRelease(CheckContext ctx) throws Exception {
+    default void E3_freeForEveryClientAfterRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -152,7 +152,7 @@ public interface ExclusionChecks {
     @Rule("E4")
     @Title("Locks with different names do not exclude each other")
     @ForAdapters
-    default void required_E4_differentNamesDoNotExclude(CheckContext ctx) throws Exception {
+    default void E4_differentNamesDoNotExclude(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease x = a.assertAcquires(ctx.request(ctx.newLockName()));
@@ -169,7 +169,7 @@ public interface ExclusionChecks {
     @Rule({"E5", "P6"})
     @Title("A counter that the lock protects loses no update")
     @ForAdapters
-    default void required_E5_counterLosesNoUpdate(CheckContext ctx) throws Exception {
+    default void E5_counterLosesNoUpdate(CheckContext ctx) throws Exception {
         int rounds = ctx.rounds(4, 60);
         String x = ctx.newLockName();
         AtomicInteger counter = new AtomicInteger();

@@ -64,7 +64,7 @@ public interface FencingChecks {
     @Test
     @Rule("F1")
     @Title("Tokens rise after releases and expiries")
-    default void required_F1_tokensRiseWhoeverHoldsAndHoweverItEnds(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseAfterReleasesAndExpiries(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         List<TestClient> clients = List.of(ctx.newClient(), ctx.newClient(), ctx.newClient());
         String x = ctx.newLockName();
@@ -91,7 +91,7 @@ public interface FencingChecks {
     @Rule("F1")
     @Title("Tokens rise across clients")
     @ForAdapters
-    default void required_F1_tokensRiseAcrossClients(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseAcrossClients(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         String x = ctx.newLockName();
         Lease before = null;
@@ -110,7 +110,7 @@ public interface FencingChecks {
     @Rule("F1")
     @Title("Tokens rise after a revocation")
     @Under(Condition.REVOCATION)
-    default void required_F1_tokensRiseAfterRevocation(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseAfterRevocation(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -131,7 +131,7 @@ public interface FencingChecks {
     @Test
     @Rule({"F1", "P6"})
     @Title("Tokens rise across handoffs within a client")
-    default void required_F1_tokensRiseWhileANamePassesThroughOneClient(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseAcrossHandoffs(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -162,7 +162,7 @@ public interface FencingChecks {
     @Rule("F1")
     @Title("Tokens rise in grant order under contention")
     @ForAdapters
-    default void required_F1_tokensRiseInOrderOfGrantUnderContention(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseInOrderOfGrantUnderContention(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         String x = ctx.newLockName();
 
@@ -190,7 +190,7 @@ public interface FencingChecks {
     @Exclusive
     @Rule("F1")
     @Title("Tokens rise beyond 2^31, 2^32 and 2^53")
-    default void required_F1_tokensRisePastTheLimitsOfSmallerNumbers(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseBeyondIntAndDoubleLimits(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         for (long limit : List.of(1L << 31, 1L << 32, 1L << 53)) {
             // Use a separate namespace, so that the clients of other checks do not see the tokens jump.
@@ -224,7 +224,7 @@ public interface FencingChecks {
     @Rule("F1")
     @Title("Tokens rise across a server restart")
     @Under(Condition.SERVER_CRASH)
-    default void required_F1_tokensRiseAcrossServerRestart(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseAcrossServerRestart(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().tokenOrder().contains(Fault.SERVER_RESTART), "token order across SERVER_RESTART");
         TestClient a = ctx.newClient("operation-timeout=2s");
@@ -244,7 +244,7 @@ public interface FencingChecks {
     @Test
     @Rule("F2")
     @Title("A lease's token is positive and constant")
-    default void required_F2_tokenIsPositiveAndConstant(CheckContext ctx) throws Exception {
+    default void F2_tokenIsPositiveAndConstant(CheckContext ctx) throws Exception {
         assumeTokens(ctx);
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -268,7 +268,7 @@ public interface FencingChecks {
     @Test
     @Rule("F3")
     @Title("A lease without fencing has no token")
-    default void required_F3_noTokenIsNoNumber(CheckContext ctx) throws Exception {
+    default void F3_leaseWithoutFencingHasNoToken(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.effective().fencing() == Fencing.NONE, "the backend has tokens; see F1, F2 and F4");
         Lease held = ctx.newClient().assertAcquires(ctx.request(ctx.newLockName()));
         assertEquals("findToken()", OptionalLong.empty(), held.findToken());
@@ -282,7 +282,7 @@ public interface FencingChecks {
     @Test
     @Rule("F4")
     @Title("Two grants never have the same token")
-    default void required_F4_tokensAreNeverRepeated(CheckContext ctx) throws Exception {
+    default void F4_tokensAreNeverRepeated(CheckContext ctx) throws Exception {
         assumeTokens(ctx);
         Map<Long, Lease> seen = new HashMap<>();
         String x = ctx.newLockName();
@@ -301,7 +301,7 @@ public interface FencingChecks {
     @Rule({"F5", "X2"})
     @Title("A client rejects and releases a grant whose token has fallen after data loss")
     @Under(Condition.DATA_LOSS)
-    default void required_F5_lostDataIsRefusedAndTheGrantGivenBack(CheckContext ctx) throws Exception {
+    default void F5_grantWithARegressedTokenIsRejectedAndReleased(CheckContext ctx) throws Exception {
         assumeOrderedTokens(ctx);
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -351,7 +351,7 @@ public interface FencingChecks {
     @Test
     @Rule("F6")
     @Title("Failed attempts do not change the holder's token")
-    default void required_F6_failedAttemptsDoNotChangeTheToken(CheckContext ctx) throws Exception {
+    default void F6_failedAttemptsDoNotChangeTheToken(CheckContext ctx) throws Exception {
         assumeTokens(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();

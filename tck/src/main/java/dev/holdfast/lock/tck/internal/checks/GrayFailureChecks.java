@@ -44,7 +44,7 @@ public interface GrayFailureChecks {
     @Title("The lock stays safe when the leader is frozen for longer than a lease")
     @Under(Condition.NODE_LOSS)
     @WithReaders(gate = Modes.SHARED_HOLDER)
-    default void required_G1_leaderIsFrozenForLongerThanALease(CheckContext ctx) throws Exception {
+    default void G1_leaderIsFrozenForLongerThanALease(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.harness().nodes().size() > 2, "replacing a leader needs at least three servers");
         ctx.assumeDeclared(
                 Claims.cover(ctx.effective(), Property.EXCLUSION, Fault.NODE_LOSS),
@@ -86,7 +86,7 @@ public interface GrayFailureChecks {
     @Title("The lock stays safe when its holder is paused and then partitioned")
     @Under(Condition.CLIENT_PARTITION)
     @WithReaders
-    default void required_G1_clientIsPausedAndThenPartitioned(CheckContext ctx) throws Exception {
+    default void G1_clientIsPausedAndThenPartitioned(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().survives(Property.EXCLUSION, Fault.CLIENT_PAUSE)
                         && ctx.effective().survives(Property.EXCLUSION, Fault.CLIENT_PARTITION),
@@ -130,7 +130,7 @@ public interface GrayFailureChecks {
     @Title("The lock stays safe when its holder's connections are dropped silently")
     @Under(Condition.CLIENT_PARTITION)
     @WithReaders
-    default void required_G1_holdersConnectionIsDroppedSilently(CheckContext ctx) throws Exception {
+    default void G1_holdersConnectionIsDroppedSilently(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().survives(Property.EXCLUSION, Fault.CLIENT_PARTITION),
                 "exclusion under " + Fault.CLIENT_PARTITION);

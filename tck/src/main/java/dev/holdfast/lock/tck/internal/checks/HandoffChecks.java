@@ -23,7 +23,7 @@ public interface HandoffChecks {
     @Rule({"E7", "E1", "F1"})
     @Title("A handoff after a revocation does not take the lock from its new holder")
     @Under(Condition.REVOCATION)
-    default void required_E7_handoffAfterARevocationRespectsTheNewHolder(CheckContext ctx) throws Exception {
+    default void E7_handoffAfterARevocationRespectsTheNewHolder(CheckContext ctx) throws Exception {
         TestClient b = ctx.newClient().warmUp();
         for (int round = 0; round < ctx.rounds(2, 10); round++) {
             // A revocation may end the holder's session, so each round has its own client.
@@ -59,7 +59,7 @@ public interface HandoffChecks {
     @Rule("E7")
     @Title("A handoff needs the server's confirmation")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_E7_noHandoffWithoutTheServers(CheckContext ctx) throws Exception {
+    default void E7_noHandoffWithoutTheServers(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName());
         Lease held = a.assertAcquires(request);

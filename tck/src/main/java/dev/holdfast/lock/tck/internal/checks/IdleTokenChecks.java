@@ -31,7 +31,7 @@ public interface IdleTokenChecks {
     @Rule({"F1", "F4"})
     @Title("Tokens do not restart after a lock was idle and all clients had left")
     @ForAdapters
-    default void required_F1_tokensRiseAfterAnIdleTime(CheckContext ctx) throws Exception {
+    default void F1_tokensRiseAfterAnIdleTime(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(ctx.effective().fencing() != Fencing.NONE, "fencing");
         Duration idle = idleTime(ctx);
         LockRequest expiring = ctx.request(ctx.newLockName()).fixedLease(ctx.lease());

@@ -29,7 +29,7 @@ public interface InterleavingChecks {
     @Under(Condition.DELAYED_REQUEST)
     @ForAdapters
     @WithReaders
-    default void required_G8_acquireRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void G8_acquireRacesWithExpiry(CheckContext ctx) throws Exception {
         InterleavingSweep sweep = new InterleavingSweep(ctx).add(SweptOperation.ACQUIRE, Rival.WAITS, Rival.OVERTAKES);
         if (ctx.effective().hold() == HoldModel.LEASE) {
             sweep.add(SweptOperation.TAKEOVER, Rival.WAITS);
@@ -46,7 +46,7 @@ public interface InterleavingChecks {
     @Title("A delayed acquire does not harm the next holder after a revocation")
     @Under(Condition.REVOCATION)
     @WithReaders
-    default void required_G8_acquireRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void G8_acquireRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx)
                 .add(SweptOperation.ACQUIRE, Rival.REVOKES)
                 .add(SweptOperation.WAIT, Rival.REVOKES)
@@ -58,7 +58,7 @@ public interface InterleavingChecks {
     @Title("A delayed retry or cleanup after a lost response does not harm the next holder")
     @Under(Condition.TIMED_OUT_REQUEST)
     @WithReaders
-    default void required_G8_recoveryFromALostResponseRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void G8_recoveryFromALostResponseRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx)
                 .add(SweptOperation.RETRY, Rival.WAITS)
                 .add(SweptOperation.ABANDON, Rival.WAITS)
@@ -71,7 +71,7 @@ public interface InterleavingChecks {
     @Under(Condition.DELAYED_REQUEST)
     @ForAdapters({LockKind.EXTENSIBLE_LEASE, LockKind.WATCHDOG, LockKind.SESSION})
     @WithReaders(gate = Modes.SHARED_HOLDER)
-    default void required_G8_renewalRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void G8_renewalRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.RENEW, Rival.WAITS).run();
     }
 
@@ -80,7 +80,7 @@ public interface InterleavingChecks {
     @Title("A delayed renewal neither recreates a revoked lock nor harms the next holder")
     @Under(Condition.REVOCATION)
     @WithReaders
-    default void required_G8_renewalRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void G8_renewalRacesWithRevocation(CheckContext ctx) throws Exception {
         Rival[] rivals = ctx.effective().hold() == HoldModel.LEASE
                 ? new Rival[] {Rival.REVOKES, Rival.REVOKES_AND_CRASHES, Rival.REVOKES_AND_OVERTAKES}
                 : new Rival[] {Rival.REVOKES};
@@ -93,7 +93,7 @@ public interface InterleavingChecks {
     @Under(Condition.DELAYED_REQUEST)
     @ForAdapters
     @WithReaders(gate = Modes.SHARED_HOLDER)
-    default void required_G8_releaseRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void G8_releaseRacesWithExpiry(CheckContext ctx) throws Exception {
         InterleavingSweep sweep = new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.WAITS);
         if (ctx.expiresLate() && (ctx.isAdapter(LockKind.FIXED_LEASE) || ctx.isAdapter(LockKind.EXTENSIBLE_LEASE))) {
             sweep.add(SweptOperation.RELEASE_NEAR_EXPIRY, Rival.WAITS);
@@ -106,7 +106,7 @@ public interface InterleavingChecks {
     @Title("A delayed release does not free the next holder's lock after a revocation")
     @Under(Condition.REVOCATION)
     @WithReaders
-    default void required_G8_releaseRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void G8_releaseRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.REVOKES).run();
     }
 
@@ -116,7 +116,7 @@ public interface InterleavingChecks {
     @Under(Condition.TIMED_OUT_REQUEST)
     @ForAdapters
     @WithReaders
-    default void required_G8_timedOutRequestRacesWithTheSameCaller(CheckContext ctx) throws Exception {
+    default void G8_timedOutRequestRacesWithTheSameCaller(CheckContext ctx) throws Exception {
         Rival[] rivals = Clients.ownerMayDependOnLease(ctx)
                 ? new Rival[] {Rival.SAME_CALLER, Rival.SAME_CALLER_AND_LEASE}
                 : new Rival[] {Rival.SAME_CALLER};
@@ -133,7 +133,7 @@ public interface InterleavingChecks {
     @Under(Condition.DELAYED_REQUEST)
     @ForAdapters
     @WithReaders
-    default void required_G8_requestArrivesAfterARivalHasComeAndGone(CheckContext ctx) throws Exception {
+    default void G8_requestArrivesAfterAnotherHoldersRelease(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(ctx.effective().fencing().compareTo(Fencing.ORDERED) >= 0, "token order");
         InterleavingSweep sweep = new InterleavingSweep(ctx).add(SweptOperation.RELEASE, Rival.OVERTAKES);
         if (ctx.effective().hold() == HoldModel.LEASE) {
@@ -152,7 +152,7 @@ public interface InterleavingChecks {
     @Title("A delayed handoff does not harm the next holder")
     @Under(Condition.DELAYED_REQUEST)
     @WithReaders
-    default void required_G8_handoffRacesWithExpiry(CheckContext ctx) throws Exception {
+    default void G8_handoffRacesWithExpiry(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.HANDOFF, Rival.WAITS).run();
     }
 
@@ -161,7 +161,7 @@ public interface InterleavingChecks {
     @Title("A delayed handoff does not harm the next holder after a revocation")
     @Under(Condition.REVOCATION)
     @WithReaders
-    default void required_G8_handoffRacesWithRevocation(CheckContext ctx) throws Exception {
+    default void G8_handoffRacesWithRevocation(CheckContext ctx) throws Exception {
         new InterleavingSweep(ctx).add(SweptOperation.HANDOFF, Rival.REVOKES).run();
     }
 
@@ -171,7 +171,7 @@ public interface InterleavingChecks {
     @Under(Condition.CONNECTION_RESET)
     @ForAdapters
     @WithReaders
-    default void required_G1_underConnectionResetAtEachRequest(CheckContext ctx) throws Exception {
+    default void G1_underConnectionResetAtEachRequest(CheckContext ctx) throws Exception {
         injectAtEachRequest(ctx, RequestFault.RESET);
     }
 
@@ -181,7 +181,7 @@ public interface InterleavingChecks {
     @Under(Condition.LOST_RESPONSE)
     @ForAdapters
     @WithReaders
-    default void required_G1_underReplyLostAtEachRequest(CheckContext ctx) throws Exception {
+    default void G1_underReplyLostAtEachRequest(CheckContext ctx) throws Exception {
         injectAtEachRequest(ctx, RequestFault.LOST_RESPONSE, RequestFault.LATE_RESPONSE);
     }
 

@@ -25,7 +25,7 @@ public interface InterruptChecks {
     @Test
     @Rule({"W6", "W8"})
     @Title("An interrupted waiter returns and leaves nothing behind")
-    default void required_W6_interruptedWaiterEndsAndLeavesNothing(CheckContext ctx) throws Exception {
+    default void W6_interruptedWaiterEndsAndLeavesNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -59,7 +59,7 @@ public interface InterruptChecks {
     @Exclusive
     @Rule({"W6", "C5"})
     @Title("Waiters that are interrupted together leave nothing behind")
-    default void required_W6_allWaitersInterruptedAtOnceLeaveNothing(CheckContext ctx) throws Exception {
+    default void W6_allWaitersInterruptedAtOnceLeaveNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -111,7 +111,7 @@ public interface InterruptChecks {
     @EngineCheck
     @Rule("W7")
     @Title("An interrupted caller makes no attempt")
-    default void required_W7_interruptedCallerMakesNoAttempt(CheckContext ctx) throws Exception {
+    default void W7_interruptedCallerMakesNoAttempt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();

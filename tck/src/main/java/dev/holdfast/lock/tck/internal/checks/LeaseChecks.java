@@ -42,7 +42,7 @@ public interface LeaseChecks {
     @Title("The server keeps a lock for the whole lease")
     @Under(Condition.CLIENT_PARTITION)
     @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
-    default void required_L1_serverHoldsForTheWholeLease(CheckContext ctx) throws Exception {
+    default void L1_serverHoldsForTheWholeLease(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE,
                 "the client ends a fixed lease if a session or a connection holds the lock");
@@ -78,7 +78,7 @@ public interface LeaseChecks {
     @Title("The server keeps a lock for the whole lease after a renewal")
     @Under(Condition.CLIENT_PARTITION)
     @ForAdapters(LockKind.EXTENSIBLE_LEASE)
-    default void required_L1_serverHoldsForTheWholeLeaseAfterARenewal(CheckContext ctx) throws Exception {
+    default void L1_serverHoldsForTheWholeLeaseAfterARenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
@@ -108,7 +108,7 @@ public interface LeaseChecks {
     @Test
     @Rule("L4")
     @Title("A lease below the minimum is rounded up")
-    default void required_L4_tooShortALeaseIsRoundedUp(CheckContext ctx) throws Exception {
+    default void L4_leaseBelowTheMinimumIsRoundedUp(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         for (Duration lease : List.of(Duration.ofNanos(1), Duration.ofMillis(1), Duration.ofNanos(1_500_001))) {
@@ -137,7 +137,7 @@ public interface LeaseChecks {
     @Test
     @Rule("L4")
     @Title("A request without a lease gets a default lease")
-    default void required_L4_requestWithoutALeaseIsGranted(CheckContext ctx) throws Exception {
+    default void L4_requestWithoutALeaseIsGranted(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         try {
             a.assertReleases(a.assertAcquires(LockRequest.of(ctx.newLockName())));
@@ -149,7 +149,7 @@ public interface LeaseChecks {
     @Test
     @Rule({"L1", "L4"})
     @Title("A lease is never shorter than requested")
-    default void required_L4_leasesAreNeverShortened(CheckContext ctx) throws Exception {
+    default void L4_leasesAreNeverShortened(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         Duration odd = ctx.lease().plus(Duration.ofNanos(1));
         for (Duration lease : List.of(odd, ctx.lease().multipliedBy(2).plusMillis(1), Duration.ofSeconds(29))) {
@@ -175,7 +175,7 @@ public interface LeaseChecks {
     @EngineCheck
     @Rule("L5")
     @Title("A zero or negative lease is rejected")
-    default void required_L5_leaseOfNothingIsRefused(CheckContext ctx) throws Exception {
+    default void L5_zeroOrNegativeLeaseIsRejected(CheckContext ctx) throws Exception {
         LockRequest request = LockRequest.of(ctx.newLockName());
         for (Duration none : List.of(Duration.ZERO, Duration.ofNanos(-1), Duration.ofDays(-1))) {
             for (UnaryOperator<LockRequest> form : List.<UnaryOperator<LockRequest>>of(
@@ -192,7 +192,7 @@ public interface LeaseChecks {
     @Test
     @Rule("L6")
     @Title("A fixed lease is lost when it ends")
-    default void required_L6_fixedLeaseIsLostAtItsEnd(CheckContext ctx) throws Exception {
+    default void L6_fixedLeaseIsLostAtItsEnd(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -221,7 +221,7 @@ public interface LeaseChecks {
     @Test
     @Rule("L7")
     @Title("A renewed lease ends at its maximum hold time")
-    default void required_L7_maxHoldEndsARenewedLease(CheckContext ctx) throws Exception {
+    default void L7_maxHoldEndsARenewedLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -249,7 +249,7 @@ public interface LeaseChecks {
     @Title("An unreachable holder blocks others only until its lease expires")
     @Under(Condition.CLIENT_PARTITION)
     @Timeout(300)
-    default void required_L8_deadHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
+    default void L8_deadHolderBlocksForItsLeaseOnly(CheckContext ctx) throws Exception {
         boolean useDefaultLease = ctx.clock().isVirtual() || ctx.rounds(0, 1) == 1;
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
@@ -277,7 +277,7 @@ public interface LeaseChecks {
     @Test
     @Rule("L9")
     @Title("An expired lease is released in the background")
-    default void required_L9_expiredHoldIsReleasedInTheBackground(CheckContext ctx) throws Exception {
+    default void L9_expiredHoldIsReleasedInTheBackground(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -296,7 +296,7 @@ public interface LeaseChecks {
     @Title("The release of an expired lease does not free the next holder's lock")
     @Under(Condition.STALE_UNLOCK)
     @ForAdapters
-    default void required_L9_lateReleaseOfAnExpiredHoldChecksTheOwner(CheckContext ctx) throws Exception {
+    default void L9_lateReleaseOfAnExpiredHoldChecksTheOwner(CheckContext ctx) throws Exception {
         TestClient rival = ctx.newClient();
         TestClient witness = ctx.newClient();
         Scenarios scenarios = new Scenarios(ctx);

@@ -38,7 +38,7 @@ public interface LeaseLengthChecks {
     @Title("Leases from under a second to several weeks are kept")
     @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
     @Rule({"L1", "E1"})
-    default void required_L1_leasesOfEveryMagnitudeAreKept(CheckContext ctx) throws Exception {
+    default void L1_leasesOfEveryMagnitudeAreKept(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.hasConstantLease(), "all leases have the same length");
         ctx.assumeApplicable(ctx.effective().hold() == HoldModel.LEASE, "all locks last as long as their session");
         TestClient holder = Clients.connected(ctx, Clients.LONG_TIMEOUT);
@@ -105,7 +105,7 @@ public interface LeaseLengthChecks {
     @Under(Condition.CLIENT_PARTITION)
     @ForAdapters
     @Rule({"L1", "L3", "E1"})
-    default void required_L1_leaseCountsFromTheGrantWhateverCameBefore(CheckContext ctx) throws Exception {
+    default void L1_leaseHasItsFullLengthAfterAWaitOrAnotherLease(CheckContext ctx) throws Exception {
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         Scenarios scenarios = new Scenarios(ctx);
         for (boolean sameClient : List.of(false, true)) {

@@ -60,7 +60,7 @@ public interface LeaseTimingChecks {
     @Rule({"L1", "E1"})
     @Title("A lease with a fraction of a second is kept in full")
     @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
-    default void required_L1_leaseOfNoWholeNumberOfSecondsIsKept(CheckContext ctx) throws Exception {
+    default void L1_leaseWithAFractionOfASecondIsKept(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.hasConstantLease(), "all leases have the same length");
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         Duration seconds = Duration.ofSeconds(Math.max(1, ctx.lease().toSeconds()));
@@ -84,7 +84,7 @@ public interface LeaseTimingChecks {
     @Title("Each of many concurrent leases is kept in full")
     @ForAdapters({LockKind.FIXED_LEASE, LockKind.EXTENSIBLE_LEASE})
     @Exclusive
-    default void required_L1_eachOfManyLeasesIsKept(CheckContext ctx) throws Exception {
+    default void L1_eachOfManyLeasesIsKept(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.effective().hold() == HoldModel.LEASE, "the servers do not expire single leases");
         TestClient holder = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
@@ -132,7 +132,7 @@ public interface LeaseTimingChecks {
     @Rule({"P2", "L3", "E1"})
     @Title("A distant holder's lease ends before a near client gets the lock")
     @Under(Condition.SLOW_NETWORK)
-    default void required_P2_distantHolderEndsBeforeANearRivalIsGranted(CheckContext ctx) throws Exception {
+    default void P2_distantHoldersLeaseEndsBeforeTheNextGrant(CheckContext ctx) throws Exception {
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         Duration oneWay = Clients.latency(ctx);
         String fault = "the holder has " + Describe.duration(oneWay) + " of one-way latency";
@@ -152,7 +152,7 @@ public interface LeaseTimingChecks {
     @Rule("P2")
     @Title("Ownership checks and renewals are timestamped before their request")
     @Under(Condition.SLOW_NETWORK)
-    default void required_P2_checkAndRenewalAreTimestampedBeforeTheirRequest(CheckContext ctx) throws Exception {
+    default void P2_checkAndRenewalAreTimestampedBeforeTheirRequest(CheckContext ctx) throws Exception {
         AtomicReference<Hold> granted = new AtomicReference<>();
         TestClient a = ctx.newClient(exposingHolds(ctx.harness().route(), granted::set), Clients.LONG_TIMEOUT);
         Lease lease = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));

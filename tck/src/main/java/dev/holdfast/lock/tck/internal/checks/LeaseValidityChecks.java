@@ -33,7 +33,7 @@ public interface LeaseValidityChecks {
     @Test
     @Rule("L2")
     @Title("The remaining time of a lease falls to zero")
-    default void required_L2_remainingFallsToZero(CheckContext ctx) throws Exception {
+    default void L2_remainingFallsToZero(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         // Short enough to need no renewal if a session holds the lock.
         Lease held = a.assertAcquires(
@@ -67,7 +67,7 @@ public interface LeaseValidityChecks {
     @Rule({"L2", "N2"})
     @Title("A lease ends on time without contact to the servers")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_L2_heldEndsInTimeWithoutServers(CheckContext ctx) throws Exception {
+    default void L2_leaseExpiresOnTimeWithoutServers(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         List<Lease> leases = new ArrayList<>();
         for (String x : ctx.newLockNames(5)) {
@@ -105,7 +105,7 @@ public interface LeaseValidityChecks {
     @Rule({"L3", "P2"})
     @Title("Lease validity counts from before the request")
     @Under(Condition.SLOW_NETWORK)
-    default void required_L3_promiseCountsFromBeforeTheRequest(CheckContext ctx) throws Exception {
+    default void L3_validityCountsFromBeforeTheRequest(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         Duration oneWay = Clients.latency(ctx);
         a.addLatency(oneWay);
@@ -129,7 +129,7 @@ public interface LeaseValidityChecks {
     @Rule({"L3", "P2"})
     @Title("Renewed validity counts from before the renewal request")
     @Under(Condition.SLOW_NETWORK)
-    default void required_L3_renewedPromiseCountsFromBeforeTheRenewal(CheckContext ctx) throws Exception {
+    default void L3_renewedValidityCountsFromBeforeTheRenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         Duration oneWay = Clients.renewableLatency(ctx);
@@ -166,7 +166,7 @@ public interface LeaseValidityChecks {
     @Test
     @Rule("L3")
     @Title("Lease validity allows for clock drift")
-    default void required_L3_driftIsTakenOff(CheckContext ctx) throws Exception {
+    default void L3_validityAllowsForClockDrift(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         for (long factor : new long[] {1, 10, 100}) {
             long requestedAt = ctx.now();
@@ -193,7 +193,7 @@ public interface LeaseValidityChecks {
     @Rule("L10")
     @Title("A checkpoint tests the remaining validity without contacting a server")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_L10_checkpointAsksForWhatIsLeftAndNoServer(CheckContext ctx) throws Exception {
+    default void L10_checkpointTestsRemainingValidityLocally(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         a.partition();

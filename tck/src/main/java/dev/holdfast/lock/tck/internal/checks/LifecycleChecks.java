@@ -32,7 +32,7 @@ public interface LifecycleChecks {
     @Test
     @Rule("C1")
     @Title("Closing a client ends its waiters")
-    default void required_C1_closingEndsWaiters(CheckContext ctx) throws Exception {
+    default void C1_closingEndsWaiters(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -68,7 +68,7 @@ public interface LifecycleChecks {
     @Test
     @Rule("C2")
     @Title("Closing a client releases its locks")
-    default void required_C2_closingReleasesWhatIsHeld(CheckContext ctx) throws Exception {
+    default void C2_closingReleasesHeldLocks(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().watchReleases();
         TestClient b = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
@@ -86,7 +86,7 @@ public interface LifecycleChecks {
     @Rule("C2")
     @Title("Closing a client takes a bounded time without servers")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_C2_closingIsBoundedWithoutServers(CheckContext ctx) throws Exception {
+    default void C2_closingIsBoundedWithoutServers(CheckContext ctx) throws Exception {
         TestClient a =
                 ctx.newClient("close-timeout=600ms", "operation-timeout=5s").warmUp();
         for (String x : ctx.newLockNames(40)) {
@@ -113,7 +113,7 @@ public interface LifecycleChecks {
     @Test
     @Rule("S9")
     @Title("Closing a client keeps the lock of running code")
-    default void required_S9_closingKeepsTheLockOfARunningBody(CheckContext ctx) throws Exception {
+    default void S9_closingKeepsTheLockOfARunningBody(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("close-timeout=5m").watchReleases();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -134,7 +134,7 @@ public interface LifecycleChecks {
     @Test
     @Rule("C3")
     @Title("Closing a client is idempotent")
-    default void required_C3_closingTwiceIsHarmless(CheckContext ctx) throws Exception {
+    default void C3_closingIsIdempotent(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().watchReleases();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -151,7 +151,7 @@ public interface LifecycleChecks {
     @Test
     @Rule("C4")
     @Title("A closed client rejects every call")
-    default void required_C4_closedClientRefusesEveryCall(CheckContext ctx) throws Exception {
+    default void C4_closedClientRefusesEveryCall(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         LockClient locks = a.lockClient();
@@ -178,7 +178,7 @@ public interface LifecycleChecks {
     @Test
     @Rule("C6")
     @Title("Closing a client does not affect other clients")
-    default void required_C6_closingOneClientLeavesOthersAlone(CheckContext ctx) throws Exception {
+    default void C6_closingOneClientLeavesOthersAlone(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();

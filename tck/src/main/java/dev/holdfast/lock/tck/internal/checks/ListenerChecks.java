@@ -34,7 +34,7 @@ public interface ListenerChecks {
     @EngineCheck
     @Rule("S1")
     @Title("Each loss listener is called once and may block")
-    default void required_S1_eachListenerIsToldOnceAndMayBlock(CheckContext ctx) throws Exception {
+    default void S1_eachLossListenerIsCalledOnceAndMayBlock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x).fixedLease(ctx.lease().dividedBy(2)));
@@ -71,7 +71,7 @@ public interface ListenerChecks {
     @EngineCheck
     @Rule("S2")
     @Title("A release calls no loss listener")
-    default void required_S2_nobodyIsToldOfARelease(CheckContext ctx) throws Exception {
+    default void S2_releaseCallsNoLossListener(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         List<LeaseLoss> notified = new CopyOnWriteArrayList<>();
@@ -94,7 +94,7 @@ public interface ListenerChecks {
     @EngineCheck
     @Rule("S6")
     @Title("Slow or failing loss listeners delay nothing")
-    default void required_S6_slowAndFailingListenersDelayNothing(CheckContext ctx) throws Exception {
+    default void S6_slowAndFailingListenersDelayNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         AtomicBoolean end = new AtomicBoolean();
         for (String x : ctx.newLockNames(12)) {
@@ -138,7 +138,7 @@ public interface ListenerChecks {
     @EngineCheck
     @Rule("S7")
     @Title("A loss listener that is added after the loss is called")
-    default void required_S7_lateListenerIsToldToo(CheckContext ctx) throws Exception {
+    default void S7_listenerAddedAfterTheLossIsCalled(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         Lease held = a.assertAcquires(
                 ctx.request(ctx.newLockName()).fixedLease(ctx.lease().dividedBy(2)));
@@ -159,7 +159,7 @@ public interface ListenerChecks {
     @EngineCheck
     @Rule("S6")
     @Title("Slow client listeners delay nothing")
-    default void required_S6_slowListenersOfTheClientDelayNothing(CheckContext ctx) throws Exception {
+    default void S6_slowClientListenersDelayNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         AtomicInteger granted = new AtomicInteger();
         Duration slow = ctx.lease().multipliedBy(2);
@@ -202,7 +202,7 @@ public interface ListenerChecks {
     @EngineCheck
     @Rule("S8")
     @Title("Client listeners get events in order, and the end of each hold once")
-    default void required_S8_listenersHearEachStoryInOrderAndItsEndOnce(CheckContext ctx) throws Exception {
+    default void S8_listenersGetEventsInOrderAndOneFinalEvent(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp().watchReleases();
         TestClient b = ctx.newClient().warmUp();
         EventRecorder notified = new EventRecorder();

@@ -35,7 +35,7 @@ public interface LossChecks {
     @Rule("S3")
     @Title("A revoked lease is reported lost in time")
     @Under(Condition.REVOCATION)
-    default void required_S3_revokedHoldIsLostInTime(CheckContext ctx) throws Exception {
+    default void S3_revokedHoldIsLostInTime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
         List<Lease> fixed = new ArrayList<>();
@@ -102,7 +102,7 @@ public interface LossChecks {
     @Rule({"S4", "L3"})
     @Title("A partitioned holder's lease ends before another client gets the lock")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_S4_cutOffHolderKnowsBeforeAnotherIsGranted(CheckContext ctx) throws Exception {
+    default void S4_partitionedHoldersLeaseEndsBeforeTheNextGrant(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         Map<String, Lease> leases = new LinkedHashMap<>();
@@ -139,7 +139,7 @@ public interface LossChecks {
     @EngineCheck
     @Rule("S5")
     @Title("A loss is reported when the lease ends")
-    default void required_S5_lossIsToldWhenThePromiseEnds(CheckContext ctx) throws Exception {
+    default void S5_lossIsReportedWhenTheLeaseEnds(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         List<AtomicLong> notifications = new ArrayList<>();
         List<Long> ends = new ArrayList<>();

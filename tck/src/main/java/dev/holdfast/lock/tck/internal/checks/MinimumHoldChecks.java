@@ -26,7 +26,7 @@ public interface MinimumHoldChecks {
     @Test
     @Rule("L11")
     @Title("A lock stays taken for its minimum hold time")
-    default void required_L11_nameStaysTakenForItsLeastTime(CheckContext ctx) throws Exception {
+    default void L11_lockStaysHeldForItsMinimumHoldTime(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
         String x = ctx.newLockName();
@@ -59,7 +59,7 @@ public interface MinimumHoldChecks {
     @Test
     @Rule({"L11", "L12"})
     @Title("The minimum hold time is kept by a client that held other locks before")
-    default void required_L11_minimumHoldIsKeptAfterEarlierLocks(CheckContext ctx) throws Exception {
+    default void L11_minimumHoldIsKeptAfterEarlierLocks(CheckContext ctx) throws Exception {
         TestClient b = ctx.newClient().warmUp();
         Duration minimum = ctx.lease();
         Duration limit =
@@ -103,7 +103,7 @@ public interface MinimumHoldChecks {
     @Test
     @Rule("L12")
     @Title("Closing a client does not shorten the minimum hold time")
-    default void required_L12_closingDoesNotShortenTheLeastTime(CheckContext ctx) throws Exception {
+    default void L12_closingDoesNotShortenTheMinimumHoldTime(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE,
                 "closing the client frees locks that a session or a connection holds");

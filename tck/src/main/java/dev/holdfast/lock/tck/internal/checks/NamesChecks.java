@@ -67,7 +67,7 @@ public interface NamesChecks {
     @Exclusive
     @Rule("M1")
     @Title("Any string of up to 1,024 bytes is a lock name")
-    default void required_M1_anyStringUpTo1024BytesIsAName(CheckContext ctx) throws Exception {
+    default void M1_anyStringUpTo1024BytesIsAName(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient(NAMESPACE_OPTION);
         List<String> names = new ArrayList<>(all());
         names.addAll(HostileNames.all());
@@ -106,7 +106,7 @@ public interface NamesChecks {
     @EngineCheck
     @Rule("M2")
     @Title("Invalid lock names are rejected")
-    default void required_M2_otherStringsAreRefused(CheckContext ctx) throws Exception {
+    default void M2_invalidNamesAreRejected(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         Map<String, String> invalid = new LinkedHashMap<>();
         invalid.put("the empty string", "");
@@ -138,7 +138,7 @@ public interface NamesChecks {
     @Exclusive
     @Rule("M3")
     @Title("Similar names are different locks")
-    default void required_M3_differentNamesAreDifferentLocks(CheckContext ctx) throws Exception {
+    default void M3_differentNamesAreDifferentLocks(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient(NAMESPACE_OPTION);
         TestClient b = ctx.newClient(NAMESPACE_OPTION);
         for (List<String> family : confusableNames()) {
@@ -179,7 +179,7 @@ public interface NamesChecks {
     @Test
     @Rule("M4")
     @Title("The same name in different namespaces means different locks")
-    default void required_M4_namespacesAreApart(CheckContext ctx) throws Exception {
+    default void M4_namespacesAreIsolated(CheckContext ctx) throws Exception {
         List<TestClient> clients = List.of(
                 ctx.newClient(),
                 ctx.newClient("namespace=tck"),

@@ -68,7 +68,7 @@ public interface NemesisChecks {
     @Title("The claimed guarantees hold under random faults")
     @Under(Condition.COMBINED_FAULTS)
     @WithReaders
-    default void required_G6_faultsAtRandomBreakNoPromise(CheckContext ctx) throws Exception {
+    default void G6_guaranteesHoldUnderRandomFaults(CheckContext ctx) throws Exception {
         Duration length = length(ctx, DURATION_PROPERTY, ctx.isSafetyProfile() ? 5 : ctx.rounds(15, 30));
         ctx.assumeApplicable(!length.isZero(), "-D" + DURATION_PROPERTY + "=0 turns it off");
         // Readers prevent handoffs, so each schedule also runs without them.
@@ -97,7 +97,7 @@ public interface NemesisChecks {
     @Title("Load under random faults leaks no resources")
     @Under(Condition.COMBINED_FAULTS)
     @WithReaders
-    default void required_G7_loadUnderFaultsLeavesNothingBehind(CheckContext ctx) throws Exception {
+    default void G7_loadUnderFaultsLeaksNoResources(CheckContext ctx) throws Exception {
         boolean isVirtual = ctx.clock().isVirtual();
         Duration length = length(ctx, LOAD_PROPERTY, isVirtual ? 10 : ctx.rounds(0, 60));
         ctx.assumeApplicable(

@@ -71,7 +71,7 @@ public interface NodeLossChecks {
     @Under(Condition.NODE_LOSS)
     @WithReaders
     @ForAdapters(cluster = true)
-    default void required_G4_minorityIsLostWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
+    default void G4_waitersAreServedWhileAMinorityIsDown(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             for (List<ServerNode> minority : minorities(ctx, Fault.NODE_LOSS)) {
                 assertProgressDuring(ctx, modes, Fault.NODE_LOSS, new NodeLoss(ctx.clock(), minority));
@@ -85,7 +85,7 @@ public interface NodeLossChecks {
     @Under(Condition.NODE_PARTITION)
     @WithReaders
     @ForAdapters(cluster = true)
-    default void required_G4_minorityIsCutOffWhileOneHoldsAndOthersWait(CheckContext ctx) throws Exception {
+    default void G4_waitersAreServedWhileAMinorityIsPartitioned(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             for (List<ServerNode> minority : minorities(ctx, Fault.NODE_PARTITION)) {
                 assertProgressDuring(ctx, modes, Fault.NODE_PARTITION, new NodePartition(minority));
@@ -159,7 +159,7 @@ public interface NodeLossChecks {
     @Under(Condition.NODE_LOSS)
     @WithReaders
     @ForAdapters(cluster = true)
-    default void required_G4_pausedMinorityReturnsAndGrantsNothing(CheckContext ctx) throws Exception {
+    default void G4_resumedMinorityDoesNotGrantAHeldLock(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             assertPausedMinorityGrantsNothing(ctx, modes);
         }
@@ -205,7 +205,7 @@ public interface NodeLossChecks {
     @Title("No lock is granted without a quorum")
     @Under(Condition.QUORUM_LOSS)
     @WithReaders
-    default void required_G5_majorityIsLostAndNobodyIsGranted(CheckContext ctx) throws Exception {
+    default void G5_noLockIsGrantedWithoutAQuorum(CheckContext ctx) throws Exception {
         for (Modes modes : ctx.modes()) {
             assertNoGrantWithoutQuorum(ctx, modes);
         }
@@ -273,7 +273,7 @@ public interface NodeLossChecks {
     @Under(Condition.QUORUM_LOSS)
     @WithReaders(gate = Modes.SHARED_HOLDER)
     @ForAdapters(cluster = true)
-    default void required_G5_leaderWithoutAQuorumGrantsNothing(CheckContext ctx) throws Exception {
+    default void G5_leaderWithoutAQuorumGrantsNothing(CheckContext ctx) throws Exception {
         List<ServerNode> nodes = NodeSelection.leaderFirst(ctx.harness(), ctx.clock());
         ctx.assumeApplicable(nodes.size() > 2, "a leader needs a quorum only among at least three servers");
         // A primary with asynchronous replicas is its own quorum, and claims neither fault.

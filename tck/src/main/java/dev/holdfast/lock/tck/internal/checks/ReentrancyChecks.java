@@ -57,7 +57,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule({"O1", "F2"})
     @Title("The same owner reenters its lock")
-    default void required_O1_sameOwnerNests(CheckContext ctx) throws Exception {
+    default void O1_sameOwnerReenters(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -79,7 +79,7 @@ public interface ReentrancyChecks {
     @Rule("O1")
     @Title("Reentering a lock contacts no server")
     @Under(Condition.CONNECTION_RESET)
-    default void required_O1_nestingAsksNoServer(CheckContext ctx) throws Exception {
+    default void O1_reentryContactsNoServer(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newImpatientClient().warmUp();
         LockRequest request = ctx.requestWithDefaultLease(ctx.newLockName()).reentrant();
@@ -93,7 +93,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule("O2")
     @Title("Only the last release frees a reentered lock")
-    default void required_O2_lastReleaseFrees(CheckContext ctx) throws Exception {
+    default void O2_onlyTheLastReleaseFreesTheLock(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -118,7 +118,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule("O3")
     @Title("A request that is not reentrant does not reenter a lock")
-    default void required_O3_withoutAskingNothingNests(CheckContext ctx) throws Exception {
+    default void O3_nonReentrantRequestDoesNotReenter(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         for (List<Boolean> isReentrant : List.of(List.of(false, false), List.of(true, false), List.of(false, true))) {
             String x = ctx.newLockName();
@@ -135,7 +135,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule("O4")
     @Title("Another owner does not reenter a lock")
-    default void required_O4_anotherOwnerDoesNotNest(CheckContext ctx) throws Exception {
+    default void O4_anotherOwnerDoesNotReenter(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -157,7 +157,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule("O5")
     @Title("A request does not reenter an expired lease")
-    default void required_O5_nothingNestsInALeaseThatIsNotHeld(CheckContext ctx) throws Exception {
+    default void O5_expiredLeaseIsNotReentered(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         LockRequest request = ctx.request(ctx.newLockName()).reentrant();
@@ -175,7 +175,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule({"O5", "E1"})
     @Title("Reentering at the end of a lease creates no second holder")
-    default void required_O5_nestingAtTheEndOfALeaseMakesNoSecondHolder(CheckContext ctx) throws Exception {
+    default void O5_reentryAtExpiryCreatesNoSecondHolder(CheckContext ctx) throws Exception {
         assumeReentrant(ctx);
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -213,7 +213,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule("O6")
     @Title("No request reenters a lock if reentrancy is not claimed")
-    default void required_O6_nothingNestsIfNotOffered(CheckContext ctx) throws Exception {
+    default void O6_noReentryUnlessDeclared(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(ctx.effective().reentrancy() == Reentrancy.NONE, "reentrancy is PER_OWNER, see O1 to O5");
         TestClient a = ctx.newClient();
         String x = ctx.newLockName();
@@ -232,7 +232,7 @@ public interface ReentrancyChecks {
     @EngineCheck
     @Rule({"O7", "W4"})
     @Title("A timeout on the caller's own lock names the self-deadlock")
-    default void required_O7_selfDeadlockExplainsItself(CheckContext ctx) throws Exception {
+    default void O7_timeoutReportsASelfDeadlock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
@@ -260,7 +260,7 @@ public interface ReentrancyChecks {
     @Test
     @Rule("O8")
     @Title("Every acquisition has its own owner ID")
-    default void required_O8_everyAcquisitionHasItsOwnId(CheckContext ctx) throws Exception {
+    default void O8_everyAcquisitionHasAUniqueOwnerId(CheckContext ctx) throws Exception {
         Set<String> ids = Collections.synchronizedSet(new HashSet<>());
         List<Task<Object>> tasks = new ArrayList<>();
         int rounds = ctx.rounds(25, 500);

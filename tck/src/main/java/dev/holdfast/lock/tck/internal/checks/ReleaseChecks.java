@@ -33,7 +33,7 @@ public interface ReleaseChecks {
     @Rule({"R1", "R2"})
     @Title("The release of a revoked lease does not free the next holder's lock")
     @Under(Condition.STALE_UNLOCK)
-    default void required_R1_releaseFreesOnlyItsOwnAcquisition(CheckContext ctx) throws Exception {
+    default void R1_releaseFreesOnlyItsOwnAcquisition(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -55,7 +55,7 @@ public interface ReleaseChecks {
     @Rule({"R1", "R3"})
     @Title("The release of an earlier lease does not free the same client's next lease")
     @Under(Condition.STALE_UNLOCK)
-    default void required_R1_marksAreOfTheAcquisitionAndNotOfTheClient(CheckContext ctx) throws Exception {
+    default void R1_ownerIdIsPerAcquisitionNotPerClient(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient c = ctx.newClient();
         String x = ctx.newLockName();
@@ -93,7 +93,7 @@ public interface ReleaseChecks {
     @Test
     @Rule("R2")
     @Title("A repeated release does not free the next holder's lock")
-    default void required_R2_repeatedReleaseChangesNothing(CheckContext ctx) throws Exception {
+    default void R2_releaseIsIdempotent(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -112,7 +112,7 @@ public interface ReleaseChecks {
     @Rule({"R2", "R3"})
     @Title("A release that is retried in the background does not free the next holder's lock")
     @Under(Condition.STALE_UNLOCK)
-    default void required_R2_resentReleaseHurtsNobody(CheckContext ctx) throws Exception {
+    default void R2_retriedReleaseSparesTheNextHolder(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -136,7 +136,7 @@ public interface ReleaseChecks {
     @Rule("R3")
     @Title("A release whose response is lost reports an unknown outcome and frees the lock")
     @Under(Condition.LOST_RESPONSE)
-    default void required_R3_lostAnswerIsUnknownAndTheNameIsFree(CheckContext ctx) throws Exception {
+    default void R3_releaseWithALostResponseReportsUnknownAndFreesTheLock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -153,7 +153,7 @@ public interface ReleaseChecks {
     @Rule("R3")
     @Title("An unconfirmed release is retried")
     @Under(Condition.CONNECTION_RESET)
-    default void required_R3_unansweredReleaseIsRepeated(CheckContext ctx) throws Exception {
+    default void R3_unconfirmedReleaseIsRetried(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -178,7 +178,7 @@ public interface ReleaseChecks {
     @Rule({"R4", "R3"})
     @Title("Closing a lease throws nothing and hides no exception")
     @Under(Condition.CONNECTION_RESET)
-    default void required_R4_closeThrowsNothingAndTheBodysExceptionWins(CheckContext ctx) throws Exception {
+    default void R4_closeNeitherThrowsNorHidesAnException(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.request(x).fixedLease(ctx.lease().dividedBy(4)));
@@ -223,7 +223,7 @@ public interface ReleaseChecks {
     @Test
     @Rule("R5")
     @Title("A release works on an interrupted thread")
-    default void required_R5_releaseWorksOnAnInterruptedThread(CheckContext ctx) throws Exception {
+    default void R5_releaseWorksOnAnInterruptedThread(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         ctx.startTask("an interrupted holder", () -> {
@@ -244,7 +244,7 @@ public interface ReleaseChecks {
     @Rule("R5")
     @Title("An interrupt does not stop a release")
     @Under(Condition.SLOW_NETWORK)
-    default void required_R5_interruptDuringAReleaseDoesNotStopIt(CheckContext ctx) throws Exception {
+    default void R5_interruptDuringAReleaseDoesNotStopIt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         Duration oneWay = Duration.ofMillis(25);
@@ -280,7 +280,7 @@ public interface ReleaseChecks {
     @Rule({"R6", "R3"})
     @Title("A client can acquire a lock again after a failed release")
     @Under(Condition.CONNECTION_RESET)
-    default void required_R6_sameClientCanAcquireAfterAFailedRelease(CheckContext ctx) throws Exception {
+    default void R6_sameClientCanAcquireAfterAFailedRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         String x = ctx.newLockName();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(x));
@@ -297,7 +297,7 @@ public interface ReleaseChecks {
     @Rule("R6")
     @Title("A client can acquire a lock again after losing it")
     @Under(Condition.STALE_UNLOCK)
-    default void required_R6_sameClientCanAcquireAfterALoss(CheckContext ctx) throws Exception {
+    default void R6_sameClientCanAcquireAfterALoss(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         for (boolean releasedFirst : List.of(false, true)) {
             String x = ctx.newLockName();
@@ -321,7 +321,7 @@ public interface ReleaseChecks {
     @Test
     @Rule("R7")
     @Title("Any thread can release a lease")
-    default void required_R7_anyThreadCanRelease(CheckContext ctx) throws Exception {
+    default void R7_anyThreadCanRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         for (String x : ctx.newLockNames(3)) {
@@ -341,7 +341,7 @@ public interface ReleaseChecks {
     @EngineCheck
     @Rule("R8")
     @Title("Running a body under a lock reports a lost lease, unless the body threw")
-    default void required_R8_runTellsALossUnlessItsBodyThrew(CheckContext ctx) throws Exception {
+    default void R8_runReportsALossUnlessItsBodyThrew(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         IOException own = new IOException("the body's own");
         for (boolean fails : List.of(false, true)) {

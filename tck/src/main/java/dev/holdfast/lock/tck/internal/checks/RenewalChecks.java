@@ -41,7 +41,7 @@ public interface RenewalChecks {
     @Rule({"N1", "E1"})
     @Title("A renewed lease stays valid")
     @ForAdapters({LockKind.WATCHDOG, LockKind.SESSION})
-    default void required_N1_renewedLeaseIsKept(CheckContext ctx) throws Exception {
+    default void N1_renewedLeaseIsKept(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         List<Lease> leases = new ArrayList<>();
@@ -75,7 +75,7 @@ public interface RenewalChecks {
     @Rule("N2")
     @Title("Unconfirmed renewals do not extend a lease")
     @Under(Condition.CONNECTION_RESET)
-    default void required_N2_unansweredRenewalsProlongNothing(CheckContext ctx) throws Exception {
+    default void N2_unconfirmedRenewalsExtendNoLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
         List<LeaseLoss> notifications = new CopyOnWriteArrayList<>();
@@ -102,7 +102,7 @@ public interface RenewalChecks {
     @Rule("N3")
     @Title("A lease survives a short outage")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_N3_shortOutageCostsNothing(CheckContext ctx) throws Exception {
+    default void N3_leaseSurvivesAShortOutage(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         List<Lease> leases = new ArrayList<>();
         List<LeaseLoss> losses = new CopyOnWriteArrayList<>();
@@ -133,7 +133,7 @@ public interface RenewalChecks {
     @Rule({"N4", "S3"})
     @Title("Renewal stops when the server rejects it")
     @Under(Condition.STALE_RENEWAL)
-    default void required_N4_firstRefusalEndsRenewal(CheckContext ctx) throws Exception {
+    default void N4_firstRefusalEndsRenewal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -158,7 +158,7 @@ public interface RenewalChecks {
     @Rule("N4")
     @Title("A rejected renewal does not extend the next holder's lock")
     @Under(Condition.STALE_RENEWAL)
-    default void required_N4_refusedRenewalProlongsNobody(CheckContext ctx) throws Exception {
+    default void N4_rejectedRenewalDoesNotExtendTheNextHoldersLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newImpatientClient().warmUp();
         TestClient c = ctx.newClient();
@@ -180,7 +180,7 @@ public interface RenewalChecks {
     @Test
     @Rule("N5")
     @Title("A released lease is not renewed")
-    default void required_N5_noRenewalAfterRelease(CheckContext ctx) throws Exception {
+    default void N5_noRenewalAfterRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         for (int round = 0; round < ctx.rounds(1, 16); round++) {
             // Spread the releases around the time of the first renewal.
@@ -192,7 +192,7 @@ public interface RenewalChecks {
     @Rule("N5")
     @Title("A release during a renewal ends the lease")
     @Under(Condition.SLOW_NETWORK)
-    default void required_N5_releaseDuringARenewalIsTheEndOfIt(CheckContext ctx) throws Exception {
+    default void N5_releaseDuringARenewalEndsTheLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=2s").warmUp();
         // A renewal is in flight for twice the one-way latency.
         Duration oneWay = Clients.renewableLatency(ctx);
@@ -258,7 +258,7 @@ public interface RenewalChecks {
     @Rule("N5")
     @Title("A late renewal does not restore a released lock")
     @Under(Condition.STALE_RENEWAL)
-    default void required_N5_lateRenewalBringsNothingBack(CheckContext ctx) throws Exception {
+    default void N5_lateRenewalDoesNotRestoreAReleasedLock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -281,7 +281,7 @@ public interface RenewalChecks {
     @Rule("N6")
     @Title("A hanging renewal does not delay other renewals")
     @Under(Condition.DELAYED_REQUEST)
-    default void required_N6_hangingRenewalDelaysNoOther(CheckContext ctx) throws Exception {
+    default void N6_hangingRenewalDelaysNoOther(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
                 ctx.effective().hold() == HoldModel.LEASE || !ctx.harness().holdsShareConnections(),
                 "locks that share a session or connection are lost together");
@@ -320,7 +320,7 @@ public interface RenewalChecks {
     @Rule({"N4", "E1", "S4"})
     @Title("A renewal that arrives as the lease expires creates no second holder")
     @Under(Condition.STALE_RENEWAL)
-    default void required_N4_prolongingAtTheEdgeOfALeaseIsOneStep(CheckContext ctx) throws Exception {
+    default void N4_renewalAtExpiryIsAtomic(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         // B polls heavily, which may slow the servers; this check is about ownership, not speed.
         TestClient b = ctx.newClient("operation-timeout=2s").warmUp();
@@ -395,7 +395,7 @@ public interface RenewalChecks {
     @Rule({"N6", "S5"})
     @Title("Hanging renewals do not delay loss notifications")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_N6_hangingRenewalsDelayNoLossSignal(CheckContext ctx) throws Exception {
+    default void N6_hangingRenewalsDelayNoLossSignal(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient("operation-timeout=5s", "close-timeout=0s").warmUp();
         List<Long> notifications = new CopyOnWriteArrayList<>();
         List<Lease> leases = new ArrayList<>();

@@ -36,7 +36,7 @@ public interface ResourceChecks {
     @Exclusive(inProcess = true)
     @Rule({"C5", "P5"})
     @Title("A closed client leaves no threads")
-    default void required_C5_noThreadIsLeft(CheckContext ctx) throws Exception {
+    default void C5_noThreadIsLeft(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "on virtual time, the test clock owns the threads");
         // Start the threads that all clients share. Close this client, because its periodic probe could start another.
         TestClient first = ctx.newClient();
@@ -85,7 +85,7 @@ public interface ResourceChecks {
     @Test
     @Rule({"P5", "R7", "W5"})
     @Title("Waiting virtual threads do not pin their carriers")
-    default void required_P5_virtualThreadsWaitWithoutKeepingTheirCarriers(CheckContext ctx) throws Exception {
+    default void P5_waitingVirtualThreadsDoNotPinTheirCarriers(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "virtual threads need real time");
         int version = Runtime.version().feature();
         ctx.assumeApplicable(version >= 21, "Java " + version + " has no virtual threads");
@@ -135,7 +135,7 @@ public interface ResourceChecks {
     @Exclusive
     @Rule("C5")
     @Title("A closed client leaves no entries on the servers")
-    default void required_C5_nothingIsLeftAtTheServers(CheckContext ctx) throws Exception {
+    default void C5_noEntryIsLeftOnTheServers(CheckContext ctx) throws Exception {
         long before = ctx.servers().countEntries();
         TestClient a = ctx.newClient().watchReleases();
         TestClient b = ctx.newClient();
@@ -159,7 +159,7 @@ public interface ResourceChecks {
     @Test
     @Rule("C5")
     @Title("A closed client leaves no connections")
-    default void required_C5_noConnectionIsLeft(CheckContext ctx) throws Exception {
+    default void C5_noConnectionIsLeft(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         int open = a.route().connections();
         exercise(ctx, a);
@@ -178,7 +178,7 @@ public interface ResourceChecks {
     @Exclusive(inProcess = true)
     @Rule("C7")
     @Title("Library threads are daemon threads")
-    default void required_C7_libraryThreadsAreDaemons(CheckContext ctx) throws Exception {
+    default void C7_libraryThreadsAreDaemons(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.clock().isVirtual(), "on virtual time, the test clock owns the threads");
         Set<Thread> before = Thread.getAllStackTraces().keySet();
         TestClient a = ctx.newClient();
@@ -204,7 +204,7 @@ public interface ResourceChecks {
     @Exclusive
     @Rule("C8")
     @Title("Idle locks use no server memory")
-    default void required_C8_idleNamesCostNoServerMemory(CheckContext ctx) throws Exception {
+    default void C8_idleLocksUseNoServerMemory(CheckContext ctx) throws Exception {
         long before = ctx.servers().countEntries();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -227,7 +227,7 @@ public interface ResourceChecks {
     @Soak
     @Rule("C8")
     @Title("Idle locks use no client memory")
-    default void required_C8_idleNamesCostNoClientMemory(CheckContext ctx) throws Exception {
+    default void C8_idleLocksUseNoClientMemory(CheckContext ctx) throws Exception {
         LockClient locks = ctx.newClient().lockClient();
         int names = ctx.rounds(500, 3_000);
         String tail = "-".repeat(990);

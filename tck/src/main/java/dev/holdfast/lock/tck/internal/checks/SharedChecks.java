@@ -41,7 +41,7 @@ public interface SharedChecks {
     @Test
     @Rule({"H1", "H2"})
     @Title("Readers hold a lock together, and never together with a writer")
-    default void required_H1_readersAndWritersExcludeEachOther(CheckContext ctx) throws Exception {
+    default void H1_readersAndWritersExcludeEachOther(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -75,7 +75,7 @@ public interface SharedChecks {
     @Test
     @Rule({"H1", "H4", "W5"})
     @Title("A waiting writer is woken by the last reader's release, and by no earlier one")
-    default void required_H1_writerWaitsForTheLastReader(CheckContext ctx) throws Exception {
+    default void H1_writerWaitsForTheLastReader(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         List<TestClient> readers = List.of(ctx.newClient(), ctx.newClient());
         TestClient w = ctx.newClient().warmUp();
@@ -103,7 +103,7 @@ public interface SharedChecks {
     @Test
     @Rule({"H1", "W8"})
     @Title("A writer does not take over the queue position of a reader that gave up")
-    default void required_H1_writerInheritsNoPositionFromAReader(CheckContext ctx) throws Exception {
+    default void H1_writerInheritsNoPositionFromAReader(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient().warmUp();
@@ -134,7 +134,7 @@ public interface SharedChecks {
     @Test
     @Rule({"H2", "N1"})
     @Title("Twenty readers of one client are all renewed")
-    default void required_H2_everyReaderIsRenewed(CheckContext ctx) throws Exception {
+    default void H2_everyReaderIsRenewed(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -171,7 +171,7 @@ public interface SharedChecks {
     @Rule({"H2", "L8"})
     @Title("A reader's renewals do not keep a crashed reader alive")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_H2_crashedReaderExpiresBesideALiveOne(CheckContext ctx) throws Exception {
+    default void H2_crashedReaderExpiresBesideALiveOne(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient crashing = Clients.connected(ctx, Clients.LONG_TIMEOUT, "close-timeout=0s");
         TestClient live = ctx.newClient();
@@ -192,7 +192,7 @@ public interface SharedChecks {
     @Rule({"H2", "H1", "L1"})
     @Title("Readers neither shorten nor lengthen each other's leases")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_H2_readersKeepTheirOwnLeaseLengths(CheckContext ctx) throws Exception {
+    default void H2_readersKeepTheirOwnLeaseLengths(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient brief = Clients.connected(ctx, Clients.LONG_TIMEOUT, "close-timeout=0s");
         TestClient lasting = ctx.newClient();
@@ -220,7 +220,7 @@ public interface SharedChecks {
     @Test
     @Rule({"H3", "F1"})
     @Title("Tokens rise from readers to writers and from writers to readers")
-    default void required_H3_tokensRiseAcrossModes(CheckContext ctx) throws Exception {
+    default void H3_tokensRiseAcrossModes(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         ctx.assumeDeclared(ctx.effective().fencing().compareTo(Fencing.ORDERED) >= 0, "token order");
         List<TestClient> readers = List.of(ctx.newClient(), ctx.newClient(), ctx.newClient());
@@ -246,7 +246,7 @@ public interface SharedChecks {
     @Classified(Category.LIVENESS)
     @Rule({"H2", "C5", "C8"})
     @Title("Readers leave nothing on the servers")
-    default void required_H2_readersLeaveNothingBehind(CheckContext ctx) throws Exception {
+    default void H2_readersLeaveNoEntriesOnTheServers(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         long before = ctx.servers().countEntries();
         TestClient a = ctx.newClient();
@@ -273,7 +273,7 @@ public interface SharedChecks {
     @Test
     @Rule("H7")
     @Title("A backend without shared locks refuses a shared request")
-    default void required_H7_sharedRequestIsRefusedWithoutTheClaim(CheckContext ctx) throws Exception {
+    default void H7_sharedRequestIsRefusedIfUnsupported(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(!ctx.effective().sharedLocks(), "the provider claims shared locks");
         TestClient a = ctx.newClient();
         LockRequest write = ctx.requestWithDefaultLease(ctx.newLockName());

@@ -42,7 +42,7 @@ public interface SharedReentrancyChecks {
     @Test
     @Rule("H5")
     @Title("A reader that asks to write fails at once")
-    default void required_H5_upgradeFailsAtOnce(CheckContext ctx) throws Exception {
+    default void H5_upgradeFailsAtOnce(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -65,7 +65,7 @@ public interface SharedReentrancyChecks {
     @Test
     @Rule({"H5", "H1"})
     @Title("A thread in the read view does not reenter the write view")
-    default void required_H5_readViewDoesNotReenterTheWriteView(CheckContext ctx) throws Exception {
+    default void H5_readViewDoesNotReenterTheWriteView(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
@@ -85,7 +85,7 @@ public interface SharedReentrancyChecks {
     @Test
     @Rule({"H5", "H1", "O2"})
     @Title("A read inside a write keeps the lock exclusive until both are released")
-    default void required_H5_readInsideAWriteKeepsOthersOut(CheckContext ctx) throws Exception {
+    default void H5_readInsideAWriteKeepsTheLockExclusive(CheckContext ctx) throws Exception {
         LockRequest write = ctx.requestWithDefaultLease(ctx.newLockName());
         LockRequest owned = ownedRequest(ctx, write);
         TestClient a = ctx.newClient();
@@ -107,7 +107,7 @@ public interface SharedReentrancyChecks {
     @Test
     @Rule({"H5", "O2", "N5"})
     @Title("Nested reads pass a waiting writer, and leave no renewal behind")
-    default void required_H5_nestedReadsLeaveNoRenewal(CheckContext ctx) throws Exception {
+    default void H5_reentrantReadsLeaveNoRenewal(CheckContext ctx) throws Exception {
         String x = ctx.newLockName();
         LockRequest owned = ownedRequest(ctx, ctx.requestWithTripleLease(x).shared());
         TestClient a = ctx.newClient();

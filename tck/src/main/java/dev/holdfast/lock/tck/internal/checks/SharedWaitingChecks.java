@@ -38,7 +38,7 @@ public interface SharedWaitingChecks {
     @Test
     @Rule({"H4", "W5"})
     @Title("Readers that waited for a writer all hold the lock together")
-    default void required_H4_waitingReadersEnterTogether(CheckContext ctx) throws Exception {
+    default void H4_waitingReadersEnterTogether(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient().warmUp();
@@ -59,7 +59,7 @@ public interface SharedWaitingChecks {
     @Test
     @Rule("H4")
     @Title("A writer gets in among readers that always overlap")
-    default void required_H4_writerGetsInAmongReaders(CheckContext ctx) throws Exception {
+    default void H4_readersDoNotStarveAWriter(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient w = ctx.newClient().warmUp();
         assertWriterGetsIn(ctx, w, List.of(ctx.newClient(), ctx.newClient()));
@@ -95,7 +95,7 @@ public interface SharedWaitingChecks {
     @Test
     @Rule("H4")
     @Title("A reader gets in among writers that always wait")
-    default void required_H4_readerGetsInAmongWriters(CheckContext ctx) throws Exception {
+    default void H4_writersDoNotStarveAReader(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient().warmUp();
@@ -127,7 +127,7 @@ public interface SharedWaitingChecks {
     @Test
     @Rule({"H4", "W1"})
     @Title("A reader that does not wait is refused while a writer waits")
-    default void required_H4_waitingWriterHoldsNewReadersBack(CheckContext ctx) throws Exception {
+    default void H4_waitingWriterBlocksNewReaders(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient w = ctx.newClient().warmUp();
@@ -144,7 +144,7 @@ public interface SharedWaitingChecks {
     @Test
     @Rule({"H4", "W8"})
     @Title("A writer that gave up stops holding readers back")
-    default void required_H4_writerThatGaveUpHoldsNoReaderBack(CheckContext ctx) throws Exception {
+    default void H4_writerThatGaveUpStopsBlockingReaders(CheckContext ctx) throws Exception {
         ctx.assumeSharedLocks();
         TestClient a = ctx.newClient();
         TestClient w = ctx.newClient().warmUp();
@@ -170,7 +170,7 @@ public interface SharedWaitingChecks {
     @Rule({"H4", "W8"})
     @Title("A writer that crashed stops holding readers back")
     @Under(Condition.CONNECTION_RESET)
-    default void required_H4_crashedWriterHoldsNoReaderBack(CheckContext ctx) throws Exception {
+    default void H4_crashedWriterStopsBlockingReaders(CheckContext ctx) throws Exception {
         assertDeadWriterIsDropped(ctx, TestClient::resetConnections);
     }
 
@@ -179,7 +179,7 @@ public interface SharedWaitingChecks {
     @Rule({"H4", "W8"})
     @Title("A writer that fell silent stops holding readers back")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_H4_silentWriterHoldsNoReaderBack(CheckContext ctx) throws Exception {
+    default void H4_unresponsiveWriterStopsBlockingReaders(CheckContext ctx) throws Exception {
         assertDeadWriterIsDropped(ctx, TestClient::partition);
     }
 

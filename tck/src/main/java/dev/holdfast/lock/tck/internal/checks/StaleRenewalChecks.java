@@ -29,7 +29,7 @@ public interface StaleRenewalChecks {
     @Under(Condition.STALE_RENEWAL)
     @ForAdapters(LockKind.EXTENSIBLE_LEASE)
     @Rule({"N4", "F1"})
-    default void required_N4_expiredHoldIsNotRenewedAfterARivalHasComeAndGone(CheckContext ctx) throws Exception {
+    default void N4_expiredLeaseIsNotRenewedAfterAnotherHoldersRelease(CheckContext ctx) throws Exception {
         TestClient a = BackendDriver.newClient(ctx, Duration.ZERO);
         TestClient rival = Clients.connected(ctx, Clients.LONG_TIMEOUT);
         String name = ctx.newLockName();

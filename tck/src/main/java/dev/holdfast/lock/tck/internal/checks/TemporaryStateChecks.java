@@ -38,7 +38,7 @@ public interface TemporaryStateChecks {
     @Timeout(600)
     @Title("A temporary server state does not end a wait")
     @Under(Condition.SERVER_PAUSE)
-    default void required_X8_temporaryServerStateEndsNoWait(CheckContext ctx) throws Exception {
+    default void X8_temporaryServerStateEndsNoWait(CheckContext ctx) throws Exception {
         for (Injection state : states(ctx)) {
             try (state) {
                 state.prepare();
@@ -53,7 +53,7 @@ public interface TemporaryStateChecks {
     @Timeout(600)
     @Title("An error response to a renewal does not extend the lease")
     @Under(Condition.ERROR_RESPONSE)
-    default void required_N2_errorResponseExtendsNoLease(CheckContext ctx) throws Exception {
+    default void N2_errorResponseExtendsNoLease(CheckContext ctx) throws Exception {
         boolean rejected = false;
         for (Injection state : states(ctx)) {
             try (state) {

@@ -33,7 +33,7 @@ public interface UnevenNetworkChecks {
     @Rule("W5")
     @Title("A release wakes a waiter when the servers have unequal latency")
     @Under(Condition.SLOW_NETWORK)
-    default void required_W5_waiterIsWokenWhenServersAreUnequallyFar(CheckContext ctx) throws Exception {
+    default void W5_waiterIsWokenDespiteUnequalServerLatency(CheckContext ctx) throws Exception {
         int nodes = ctx.harness().nodes().size();
         ctx.assumeApplicable(nodes > 1, "unequal latency between servers needs at least two");
         TestClient a = Clients.connected(ctx, Clients.LONG_TIMEOUT);
@@ -66,7 +66,7 @@ public interface UnevenNetworkChecks {
     @Rule("W12")
     @Title("A near client does not starve a distant waiter")
     @Under(Condition.SLOW_NETWORK)
-    default void required_W12_distantWaiterIsNotStarvedByANearClient(CheckContext ctx) throws Exception {
+    default void W12_distantWaiterIsNotStarvedByANearClient(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(
                 ctx.effective().fairness() == Fairness.FIFO || ctx.harness().preventsStarvation(),
                 "freedom from starvation");
@@ -100,7 +100,7 @@ public interface UnevenNetworkChecks {
     @Rule({"X6", "X2"})
     @Title("A silently dropped connection is replaced")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_X6_silentlyDroppedConnectionIsReplaced(CheckContext ctx) throws Exception {
+    default void X6_silentlyDroppedConnectionIsReplaced(CheckContext ctx) throws Exception {
         TestClient a = Clients.connected(ctx, ctx.harness().lasting().toArray(String[]::new));
         a.route().dropConnections();
         ctx.log("A's connections are dropped silently");

@@ -36,7 +36,7 @@ public interface UnknownOutcomeChecks {
     @Rule({"X2", "P3"})
     @Title("A retried acquire recognizes its own lock")
     @Under(Condition.LOST_RESPONSE)
-    default void required_P3_repeatedAttemptFindsItsOwnMark(CheckContext ctx) throws Exception {
+    default void P3_retriedAcquireRecognizesItsOwnerId(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -52,7 +52,7 @@ public interface UnknownOutcomeChecks {
     @Rule({"L1", "P3"})
     @Title("A retried acquire gets a full lease")
     @Under(Condition.LOST_RESPONSE)
-    default void required_P3_repeatedAttemptHasAWholeLease(CheckContext ctx) throws Exception {
+    default void P3_retriedAcquireGetsAFullLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -73,7 +73,7 @@ public interface UnknownOutcomeChecks {
     @Rule({"X3", "P4"})
     @Title("An acquire with an unknown outcome does not leave the lock held")
     @Under(Condition.LOST_RESPONSE)
-    default void required_X3_unclearAcquireHoldsNothing(CheckContext ctx) throws Exception {
+    default void X3_acquireWithUnknownOutcomeHoldsNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -94,7 +94,7 @@ public interface UnknownOutcomeChecks {
     @Rule({"X3", "W6"})
     @Title("An interrupted acquire does not leave the lock held")
     @Under(Condition.SLOW_NETWORK)
-    default void required_X3_interruptedRequestHoldsNothing(CheckContext ctx) throws Exception {
+    default void X3_interruptedRequestHoldsNothing(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         TestClient b = ctx.newClient();
         Duration oneWay = Duration.ofMillis(60);
@@ -129,7 +129,7 @@ public interface UnknownOutcomeChecks {
     @Rule({"X4", "X3", "P4"})
     @Title("An acquire that arrives after its timeout holds the lock for at most one lease")
     @Under(Condition.TIMED_OUT_REQUEST)
-    default void required_X4_lateRequestHoldsNothingForLong(CheckContext ctx) throws Exception {
+    default void X4_lateRequestHoldsTheLockForAtMostOneLease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -155,7 +155,7 @@ public interface UnknownOutcomeChecks {
     @Rule({"X4", "X3"})
     @Title("An acquire that arrives after its timeout is undone in the background")
     @Under(Condition.TIMED_OUT_REQUEST)
-    default void required_X4_lateRequestIsUndoneInTheBackground(CheckContext ctx) throws Exception {
+    default void X4_lateRequestIsUndoneInTheBackground(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();

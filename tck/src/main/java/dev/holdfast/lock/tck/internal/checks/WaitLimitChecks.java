@@ -29,7 +29,7 @@ public interface WaitLimitChecks {
     @Rule("W1")
     @Title("A short wait acquires a free lock")
     @Under(Condition.SLOW_NETWORK)
-    default void required_W1_shortWaitGetsAFreeLock(CheckContext ctx) throws Exception {
+    default void W1_shortWaitGetsAFreeLock(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         a.addLatency(Duration.ofMillis(50));
         try {
@@ -46,7 +46,7 @@ public interface WaitLimitChecks {
     @Test
     @Rule("W1")
     @Title("A zero wait makes one attempt")
-    default void required_W1_zeroWaitMakesOneAttempt(CheckContext ctx) throws Exception {
+    default void W1_zeroWaitMakesOneAttempt(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -63,7 +63,7 @@ public interface WaitLimitChecks {
     @Rule("W1")
     @Title("A zero wait acquires a free lock despite latency")
     @Under(Condition.SLOW_NETWORK)
-    default void required_W1_latencyDoesNotCountAgainstZeroWait(CheckContext ctx) throws Exception {
+    default void W1_latencyDoesNotCountAgainstZeroWait(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient().warmUp();
         a.addLatency(Duration.ofMillis(50));
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()).waitUpTo(Duration.ZERO));
@@ -74,7 +74,7 @@ public interface WaitLimitChecks {
     @Test
     @Rule("W2")
     @Title("A wait for a busy lock ends at its limit")
-    default void required_W2_busyNotBeforeTheLimitAndSoonAfter(CheckContext ctx) throws Exception {
+    default void W2_waitForABusyLockEndsAtItsLimit(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient().warmUp();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
@@ -130,7 +130,7 @@ public interface WaitLimitChecks {
     @Test
     @Rule("W2")
     @Title("Waiters of one client each keep their own limit")
-    default void required_W2_waitersInOneClientEachKeepTheirLimit(CheckContext ctx) throws Exception {
+    default void W2_waitersInOneClientEachKeepTheirLimit(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient().warmUp();
         Lease held = a.assertAcquires(ctx.requestWithDefaultLease(ctx.newLockName()));
@@ -151,7 +151,7 @@ public interface WaitLimitChecks {
     @Rule({"W2", "X1"})
     @Title("A slow network is not reported as unavailable")
     @Under(Condition.SLOW_NETWORK)
-    default void required_W2_slowNetworkIsNotSilence(CheckContext ctx) throws Exception {
+    default void W2_slowNetworkIsNotReportedAsUnavailable(CheckContext ctx) throws Exception {
         int waits = ctx.clock().isVirtual() ? 48 : 12;
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient("operation-timeout=2s").warmUp();
@@ -209,7 +209,7 @@ public interface WaitLimitChecks {
     @Rule("W2")
     @Title("Waits end in time when the servers stop responding")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_W2_waitsEndInTimeAlthoughServersFallSilent(CheckContext ctx) throws Exception {
+    default void W2_waitsEndInTimeWhenServersStopResponding(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient partitioned = ctx.newImpatientClient().warmUp();
         TestClient delayed = ctx.newImpatientClient().warmUp();
@@ -245,7 +245,7 @@ public interface WaitLimitChecks {
     @EngineCheck
     @Rule({"W3", "L5"})
     @Title("A negative wait is rejected")
-    default void required_W3_negativeWaitIsRefused(CheckContext ctx) throws Exception {
+    default void W3_negativeWaitIsRefused(CheckContext ctx) throws Exception {
         LockRequest request = ctx.request(ctx.newLockName());
         for (Duration wait : List.of(Duration.ofNanos(-1), Duration.ofSeconds(-5))) {
             try {
@@ -259,7 +259,7 @@ public interface WaitLimitChecks {
     @Test
     @Rule("W4")
     @Title("An acquire of a busy lock ends with a timeout exception")
-    default void required_W4_acquireReportsBusyAsTimeout(CheckContext ctx) throws Exception {
+    default void W4_acquireReportsBusyAsTimeout(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         Lease held = a.assertAcquires(ctx.request(ctx.newLockName()));
@@ -280,7 +280,7 @@ public interface WaitLimitChecks {
     @Test
     @Rule("W10")
     @Title("Acquiring two locks in opposite order ends within the wait limits")
-    default void required_W10_oppositeOrderEndsWithinTheLimits(CheckContext ctx) throws Exception {
+    default void W10_oppositeOrderEndsWithinTheLimits(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();

@@ -32,7 +32,7 @@ public interface WaitingChecks {
     @Test
     @Rule("W5")
     @Title("A waiter gets the lock soon after its release")
-    default void required_W5_grantedSoonAfterRelease(CheckContext ctx) throws Exception {
+    default void W5_grantedSoonAfterRelease(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();
         String x = ctx.newLockName();
@@ -57,7 +57,7 @@ public interface WaitingChecks {
     @Rule({"W5", "L8"})
     @Title("A waiter gets the lock soon after the lease expires")
     @Under(Condition.CLIENT_PARTITION)
-    default void required_W5_grantedSoonAfterTheLeaseEnds(CheckContext ctx) throws Exception {
+    default void W5_grantedSoonAfterTheLeaseEnds(CheckContext ctx) throws Exception {
         TestClient a = ctx.newImpatientClient().warmUp();
         TestClient b = ctx.newClient();
         TestClient c = ctx.newClient();
@@ -89,7 +89,7 @@ public interface WaitingChecks {
     @Test
     @Rule("W8")
     @Title("A waiter that gives up does not block the waiters behind it")
-    default void required_W8_waiterThatGivesUpDoesNotBlockThoseBehind(CheckContext ctx) throws Exception {
+    default void W8_waiterThatGivesUpDoesNotBlockTheQueue(CheckContext ctx) throws Exception {
         TestClient a = ctx.newClient();
         TestClient quitting = ctx.newClient();
         TestClient both = ctx.newClient();
@@ -140,7 +140,7 @@ public interface WaitingChecks {
     @Test
     @Rule("W9")
     @Title("Waiters are served in order of arrival")
-    default void required_W9_servedInOrderOfArrival(CheckContext ctx) throws Exception {
+    default void W9_servedInOrderOfArrival(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(ctx.effective().fairness() == Fairness.FIFO, "fairness FIFO");
         String x = ctx.newLockName();
         TestClient holder = ctx.newClient();
@@ -187,7 +187,7 @@ public interface WaitingChecks {
     @Test
     @Rule("W11")
     @Title("A busy client does not starve other clients")
-    default void required_W11_busyClientLeavesOthersTheirTurn(CheckContext ctx) throws Exception {
+    default void W11_busyClientDoesNotStarveOthers(CheckContext ctx) throws Exception {
         ctx.assumeDeclared(ctx.effective().waiting() == Waiting.NOTIFIED, "waiting NOTIFIED");
         TestClient a = ctx.newClient();
         TestClient b = ctx.newClient();

@@ -67,7 +67,7 @@ public interface WallClockChecks {
     @Title("Processes with different wall clocks exclude each other")
     @Under(Condition.CLIENT_CLOCK)
     @ForAdapters
-    default void required_E5_wallClocksThatDifferDoNotMatter(CheckContext ctx) throws Exception {
+    default void E5_wallClocksThatDifferDoNotMatter(CheckContext ctx) throws Exception {
         History history = new History();
         String x = ctx.newLockName();
         int rounds = ctx.rounds(40, 500);
@@ -118,7 +118,7 @@ public interface WallClockChecks {
     @Rule({"L2", "N1", "W2", "W5"})
     @Title("A jump of a client's wall clock does not affect leases or waits")
     @Under(Condition.CLIENT_CLOCK)
-    default void required_L2_jumpsOfTheWallClockChangeNothing(CheckContext ctx) throws Exception {
+    default void L2_jumpsOfTheWallClockChangeNothing(CheckContext ctx) throws Exception {
         JvmClock clock = wallClock(ctx);
         TakerProcess process = Processes.start(ctx, "P", new History(), clock.environment());
         TestClient a = ctx.newClient();

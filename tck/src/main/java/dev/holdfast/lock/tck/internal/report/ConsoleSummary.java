@@ -98,7 +98,7 @@ public final class ConsoleSummary {
                 .map(f -> "[%s] Timed out: %s: %s\n"
                         .formatted(
                                 f.label(),
-                                f.check().shortName(),
+                                f.check().name(),
                                 report.bugReport(f)
                                         .observation()
                                         .lines()

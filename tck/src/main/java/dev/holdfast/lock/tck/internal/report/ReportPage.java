@@ -325,7 +325,7 @@ public final class ReportPage {
 
     /** Appends the rules, message and timeline of a check, and closes its {@code details} element. */
     private void details(Check check, CheckResult result) {
-        add("<p class=\"rule\"><code>%s</code></p>", check.shortName());
+        add("<p class=\"rule\"><code>%s</code></p>", check.name());
         for (String rule : check.rules()) {
             add("<p class=\"rule\"><b>%s</b> %s</p>", rule, Rules.text(rule));
         }

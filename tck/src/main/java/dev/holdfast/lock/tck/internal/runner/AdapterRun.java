@@ -87,7 +87,7 @@ public final class AdapterRun {
                     return;
                 }
                 run.report()
-                        .addNote(check.shortName() + " was repeated alone. Beside the other checks: "
+                        .addNote(check.name() + " was repeated alone. Beside the other checks: "
                                 + failure.result()
                                         .finding()
                                         .observation()

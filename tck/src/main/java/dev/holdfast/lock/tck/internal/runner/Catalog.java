@@ -27,12 +27,12 @@ public final class Catalog {
     /** These checks tolerate a lease that expires on a busy machine. None of them fills the guarantee matrix. */
     private static final Set<String> SMOKE_CHECKS = Set.of(
             "E1_secondClientIsRefused",
-            "E1_contendersWhoAskAtOnceAreGrantedOneByOne",
+            "E1_simultaneousRequestsAreGrantedOneAtATime",
             "E5_counterLosesNoUpdate",
             "F1_tokensRiseAcrossClients",
             "F1_tokensRiseInOrderOfGrantUnderContention",
-            "G4_minorityIsLostWhileOneHoldsAndOthersWait",
-            "G5_majorityIsLostAndNobodyIsGranted");
+            "G4_waitersAreServedWhileAMinorityIsDown",
+            "G5_noLockIsGrantedWithoutAQuorum");
 
     private static final List<Check> ALL = find();
     private static final Map<Method, Check> BY_METHOD =
@@ -109,7 +109,7 @@ public final class Catalog {
     }
 
     private static boolean isSmoke(Check check) {
-        return SMOKE_CHECKS.contains(check.shortName());
+        return SMOKE_CHECKS.contains(check.name());
     }
 
     private static List<Check> find() {

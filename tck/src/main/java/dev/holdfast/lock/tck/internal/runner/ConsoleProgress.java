@@ -46,7 +46,7 @@ public final class ConsoleProgress implements TestExecutionListener {
             }
             return;
         }
-        String name = test.getDisplayName().replaceFirst("^required_", "").replaceFirst("\\(CheckContext\\)$", "");
+        String name = test.getDisplayName().replaceFirst("\\(CheckContext\\)$", "");
         long millis = (System.nanoTime() - startedAt.getOrDefault(test.getUniqueId(), System.nanoTime())) / 1_000_000;
         if (thrown instanceof SkippedCheck skip) {
             skipped.merge(skip.reason(), 1, Integer::sum);

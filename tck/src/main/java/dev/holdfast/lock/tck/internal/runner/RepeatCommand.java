@@ -55,7 +55,7 @@ public final class RepeatCommand {
     /** Returns the command for a check; {@code seed} is that of its random schedule, if it has one. */
     String of(Check check, OptionalLong seed) {
         try {
-            return command.apply(new Selection(check.shortName(), seed)).stream()
+            return command.apply(new Selection(check.name(), seed)).stream()
                     .map(RepeatCommand::quote)
                     .collect(Collectors.joining(" "));
         } catch (UncheckedIOException e) {

@@ -56,7 +56,7 @@ final class RunProgress {
     }
 
     private void print(int total) {
-        List<String> names = running.stream().map(Check::shortName).sorted().toList();
+        List<String> names = running.stream().map(Check::name).sorted().toList();
         System.err.println("TCK, %s: %d of %d checks finished in %d s, %d failed%s"
                 .formatted(
                         name,

@@ -413,10 +413,7 @@ public final class TckRun {
         ctx.setLeaseFactor(failed.leaseFactor() * 2);
         report.addNote("%s was repeated with a lease of %s, because an operation was late or failed. With %s: %s"
                 .formatted(
-                        check.shortName(),
-                        Describe.duration(ctx.lease()),
-                        Describe.duration(failed.lease()),
-                        observation));
+                        check.name(), Describe.duration(ctx.lease()), Describe.duration(failed.lease()), observation));
         execute(check, ctx, () -> CheckExecution.invoke(check.method(), ctx));
     }
 

@@ -127,7 +127,7 @@ class ConditionVerdictTest {
     @Test
     void combinedFaultsPassOnlyAfterTwoKindsOfFault() {
         ConditionLog log = new ConditionLog();
-        report.add(Reports.check("G6_faultsAtRandomBreakNoPromise"), log);
+        report.add(Reports.check("G6_guaranteesHoldUnderRandomFaults"), log);
         log.recordInjection(Condition.CONNECTION_RESET);
         assertThat(status(Condition.COMBINED_FAULTS)).isEqualTo(Status.NOT_TESTED);
         log.recordInjection(Condition.REVOCATION);

@@ -32,7 +32,7 @@ class MissedRaceTest {
 
         // The checks that did not run would prevent a pass anyway.
         List<Check> checks = filtered.checks().stream()
-                .filter(check -> check.shortName().matches(names))
+                .filter(check -> check.name().matches(names))
                 .toList();
         Report report = new Report("two checks", new Suite("quick", Profile.QUICK, checks));
         for (Check check : checks) {
