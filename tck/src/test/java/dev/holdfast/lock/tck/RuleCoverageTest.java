@@ -31,7 +31,7 @@ class RuleCoverageTest {
     void checksAreNamedAfterTheirRule() {
         assertThat(Catalog.checks()).hasSizeGreaterThan(100).allSatisfy(c -> {
             assertThat(c.name()).matches("[A-Z][0-9]+_[a-z][A-Za-z0-9]+");
-            assertThat(c.rules()).contains(c.name().split("_", -1)[1]);
+            assertThat(c.rules()).contains(c.name().split("_", -1)[0]);
         });
         assertThat(Catalog.checks().stream().map(Check::name)).doesNotHaveDuplicates();
     }
