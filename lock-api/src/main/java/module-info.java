@@ -8,9 +8,13 @@ module dev.holdfast.lock {
     exports dev.holdfast.lock.memory;
     exports dev.holdfast.lock.spi;
     exports dev.holdfast.lock.spi.support;
+    // Only for the TCK and the Spring Boot starter. A qualified export would not reach them on the class path, where
+    // Maven puts them for the tests of a modular project.
+    exports dev.holdfast.lock.internal.hooks;
+    exports dev.holdfast.lock.internal.memory;
 
     uses dev.holdfast.lock.spi.LockProvider;
 
     provides dev.holdfast.lock.spi.LockProvider with
-            dev.holdfast.lock.memory.MemoryLockProvider;
+            dev.holdfast.lock.internal.memory.MemoryLockProvider;
 }

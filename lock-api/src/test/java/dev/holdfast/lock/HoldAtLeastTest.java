@@ -3,10 +3,10 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.lock.internal.hooks.Mark;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.LockBackend;
-import dev.holdfast.lock.spi.support.Mark;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.holdfast.lock.spi.support.HoldKeeper;
-import dev.holdfast.lock.spi.support.ThreadOwner;
+import dev.holdfast.lock.internal.hooks.HoldKeeper;
+import dev.holdfast.lock.internal.hooks.ThreadOwner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

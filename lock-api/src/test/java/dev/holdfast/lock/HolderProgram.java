@@ -1,8 +1,8 @@
 package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.SystemTime;
-import dev.holdfast.lock.memory.MemoryLockProvider;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

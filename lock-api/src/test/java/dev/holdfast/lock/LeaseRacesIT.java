@@ -1,6 +1,6 @@
 package dev.holdfast.lock;
 
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Hold;

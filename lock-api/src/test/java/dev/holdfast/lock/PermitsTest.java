@@ -3,7 +3,7 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.support.NameHashing;
 import java.time.Duration;

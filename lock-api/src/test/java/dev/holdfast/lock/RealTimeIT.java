@@ -3,8 +3,8 @@ package dev.holdfast.lock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.internal.SystemTime;
-import dev.holdfast.lock.memory.MemoryLockProvider;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.TimeSource;

@@ -2,8 +2,8 @@ package dev.holdfast.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.lock.memory.MemoryLockProvider;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
 import java.time.Duration;
 import java.util.List;

@@ -7,7 +7,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.spi.support.Mark;
+import dev.holdfast.lock.internal.hooks.Mark;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;

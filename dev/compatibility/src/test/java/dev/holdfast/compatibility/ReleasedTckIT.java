@@ -3,6 +3,8 @@ package dev.holdfast.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
+import dev.holdfast.lock.memory.VirtualTime;
+import dev.holdfast.lock.tck.Harness;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.function.Function;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,6 +33,8 @@ class ReleasedTckIT {
     @Test
     void subclassPasses() throws Exception {
         try (URLClassLoader loader = compile("OldTck")) {
+            Function<VirtualTime, Harness> servers = MemoryServers::new;
+            loader.loadClass("OldTck").getField("servers").set(null, servers);
             SummaryGeneratingListener listener = new SummaryGeneratingListener();
             LauncherFactory.create()
                     .execute(

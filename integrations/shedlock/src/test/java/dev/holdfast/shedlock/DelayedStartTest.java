@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.memory.MemoryLockProvider;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
 import java.time.Duration;
 import java.time.Instant;

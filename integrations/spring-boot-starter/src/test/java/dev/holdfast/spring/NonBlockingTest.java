@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.LockBackend;

@@ -2,7 +2,7 @@ package dev.holdfast.spring;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;

@@ -8,7 +8,7 @@ import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.LockBackend;

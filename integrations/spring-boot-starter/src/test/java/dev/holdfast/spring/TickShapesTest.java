@@ -10,7 +10,7 @@ import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.testing.Wait;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;

@@ -13,7 +13,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.memory.VirtualTime;
 import dev.holdfast.lock.micrometer.LockMetrics;
 import dev.holdfast.spring.recipes.HourlyReport;

@@ -1,4 +1,4 @@
-/** Utilities shared by the packages of this module. Neither this package nor its subpackages are exported. */
+/** Utilities shared by the packages of this module. Neither this package nor its subpackages are API. */
 @NullMarked
 package dev.holdfast.lock.internal;
 

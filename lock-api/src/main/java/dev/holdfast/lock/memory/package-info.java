@@ -1,7 +1,4 @@
-/**
- * For tests: the reference backend, with in-process locks on real or virtual time and a simulated server for fault
- * injection.
- */
+/** For tests: virtual time, on which the TCK checks a provider whose server runs in this process. */
 @NullMarked
 package dev.holdfast.lock.memory;
 

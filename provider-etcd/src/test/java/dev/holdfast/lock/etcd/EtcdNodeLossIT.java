@@ -9,7 +9,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.Require;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;

@@ -6,7 +6,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;

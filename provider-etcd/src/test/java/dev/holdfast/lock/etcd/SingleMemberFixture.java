@@ -3,7 +3,7 @@ package dev.holdfast.lock.etcd;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.testing.Background;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

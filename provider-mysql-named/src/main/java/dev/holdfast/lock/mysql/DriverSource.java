@@ -6,6 +6,7 @@ import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
 import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
+import dev.holdfast.lock.mysql.internal.tls.TlsSocketFactory;
 import dev.holdfast.lock.spi.support.CredentialsCache;
 import java.io.IOException;
 import java.io.InputStream;

@@ -5,7 +5,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;

@@ -3,6 +3,7 @@ package dev.holdfast.lock.postgresql;
 import dev.holdfast.lock.Credentials;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.postgresql.internal.TlsSocketFactory;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.Tls;
 import dev.holdfast.lock.spi.support.CredentialsCache;

@@ -16,7 +16,7 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.RenewTogether;
-import dev.holdfast.lock.tck.HostileNames;
+import dev.holdfast.lock.tck.internal.fixture.HostileNames;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.FaultyTime;
 import dev.holdfast.lock.testing.TestAttempt;

@@ -15,7 +15,7 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.spi.RenewTogether.Renewal;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;

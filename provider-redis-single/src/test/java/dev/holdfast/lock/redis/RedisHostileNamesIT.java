@@ -6,7 +6,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.tck.HostileNames;
+import dev.holdfast.lock.tck.internal.fixture.HostileNames;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;

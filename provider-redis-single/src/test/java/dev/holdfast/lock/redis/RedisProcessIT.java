@@ -2,7 +2,7 @@ package dev.holdfast.lock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.lock.testing.redis.TimeLimits;
 import java.time.Duration;

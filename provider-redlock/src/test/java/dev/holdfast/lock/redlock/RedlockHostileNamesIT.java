@@ -6,7 +6,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.tck.HostileNames;
+import dev.holdfast.lock.tck.internal.fixture.HostileNames;
 import dev.holdfast.lock.testing.Wait;
 import java.util.List;
 import java.util.Set;

@@ -8,7 +8,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;

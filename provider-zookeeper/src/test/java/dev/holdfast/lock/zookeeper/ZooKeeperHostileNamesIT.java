@@ -7,7 +7,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.tck.HostileNames;
+import dev.holdfast.lock.tck.internal.fixture.HostileNames;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

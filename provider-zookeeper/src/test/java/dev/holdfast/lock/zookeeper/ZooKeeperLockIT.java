@@ -15,7 +15,7 @@ import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.Inspection;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.support.NameHashing;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;

@@ -4,6 +4,7 @@ import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.fault.OverclaimingProvider;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.runner.Catalog;

@@ -67,7 +67,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * The technology compatibility kit (TCK) for lock providers. Extend this class, supply a {@link Harness}, and run it
  * with JUnit Jupiter.
  *
- * <p>A check is skipped only for a {@link SkipReason}, such as an undeclared guarantee or a missing hook, and every
+ * <p>A check is skipped only for a stated reason, such as an undeclared guarantee or a missing hook, and every
  * skip appears in the report ({@code target/holdfast-tck/CLASS.json}). The run fails if the subclass hides a family, is
  * disabled, or runs only some checks, unless {@code -Dholdfast.tck.only} selects them. Subclasses may add their own tests.
  *

@@ -1,5 +1,7 @@
 package dev.holdfast.lock.tck;
 
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
+
 /**
  * Thrown by a hook that is not implemented or cannot work in this environment. The check is skipped, and the report
  * gives the reason.
@@ -10,7 +12,7 @@ public final class MissingHook extends RuntimeException {
     private final SkipReason reason;
 
     /**
-     * Reports a hook that is not implemented ({@link SkipReason#NO_HOOK}).
+     * Reports a hook that is not implemented (skip reason {@code NO_HOOK}).
      *
      * @param hook the method of {@link Harness}, {@link ServerNode} or {@link Route}
      */
@@ -20,7 +22,7 @@ public final class MissingHook extends RuntimeException {
     }
 
     /**
-     * Reports a hook that cannot work in this environment ({@link SkipReason#NOT_INJECTABLE}).
+     * Reports a hook that cannot work in this environment (skip reason {@code NOT_INJECTABLE}).
      *
      * @param hook the method
      * @param why the missing prerequisite, such as {@code it needs root on Linux}

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.report.CheckResult.Outcome;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;

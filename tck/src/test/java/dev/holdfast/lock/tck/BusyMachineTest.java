@@ -3,6 +3,7 @@ package dev.holdfast.lock.tck;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.internal.SystemTime;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.runner.Catalog;

@@ -5,8 +5,8 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.memory.MemoryLockProvider;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 
 /** Exposes the faults of the memory server as a {@link ServerNode}. */
 final class MemoryNode implements ServerNode {

@@ -3,7 +3,7 @@ package dev.holdfast.lock.tck;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.tck.internal.runner.UriHarness;
 import dev.holdfast.lock.tck.internal.runner.UriHarness.Hook;
 import java.net.InetAddress;

@@ -2,6 +2,7 @@ package dev.holdfast.lock.tck;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.JsonWriter;
 import dev.holdfast.lock.tck.internal.report.Report;

@@ -3,6 +3,7 @@ package dev.holdfast.lock.tck;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.internal.SystemTime;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.fixture.RouteBypass;
 import dev.holdfast.lock.tck.internal.report.CheckResult.Outcome;

@@ -2,7 +2,7 @@ package dev.holdfast.lock.tck;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.tck.internal.runner.UriHarness;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.tck.nodes.LinkRoute;

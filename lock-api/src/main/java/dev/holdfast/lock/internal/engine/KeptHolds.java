@@ -6,9 +6,9 @@ import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
+import dev.holdfast.lock.internal.hooks.HoldKeeper;
+import dev.holdfast.lock.internal.hooks.ThreadOwner;
 import dev.holdfast.lock.spi.support.Deadlines;
-import dev.holdfast.lock.spi.support.HoldKeeper;
-import dev.holdfast.lock.spi.support.ThreadOwner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
@@ -103,8 +103,9 @@ public final class KeptHolds {
     }
 
     private void show(HoldKeeper keeper, List<Lease> leases) {
-        List<HandleOffer> offers =
-                leases.stream().map(engine::handleOf).map(HandleOffer::new).toList();
+        List<HandleOffer> offers = leases.stream()
+                .map(lease -> new HandleOffer(engine, engine.handleOf(lease)))
+                .toList();
         keeper.granted(offers.stream()
                 .filter(HandleOffer::isNew)
                 .map(HoldKeeper.Offer.class::cast)
@@ -115,7 +116,7 @@ public final class KeptHolds {
         }
     }
 
-    private record HandleOffer(LeaseHandle handle) implements HoldKeeper.Offer {
+    private record HandleOffer(LockEngine engine, LeaseHandle handle) implements HoldKeeper.Offer {
         @Override
         public String name() {
             return handle.name();
@@ -143,7 +144,7 @@ public final class KeptHolds {
 
         @Override
         public Lease keep(String reason) {
-            return Lease.of(handle.keep(reason));
+            return engine.leaseOf(handle.keep(reason));
         }
     }
 

@@ -45,7 +45,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * <p>All other times are {@code System.nanoTime()}. At the end of its input, the process closes the client and returns
  * from main, or exits if it has no client. A failed command produces a line that starts with "error".
  */
-public final class LockTaker {
+final class LockTaker {
     static final String CLOSED = "closed";
 
     /** Must not exceed the session timeout of any harness. */

@@ -6,7 +6,7 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.Option;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;

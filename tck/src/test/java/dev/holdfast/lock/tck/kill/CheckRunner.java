@@ -3,8 +3,8 @@ package dev.holdfast.lock.tck.kill;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectNestedMethod;
 
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.lang.reflect.Method;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.kill;
 
 import dev.holdfast.lock.LockGuarantees;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
 

@@ -9,7 +9,7 @@ import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.LockProviderTck;
 import dev.holdfast.lock.tck.MemoryHarness;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -12,7 +12,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MemoryHarness;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;

@@ -3,7 +3,7 @@ package dev.holdfast.lock.tck.kill;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.Option;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;

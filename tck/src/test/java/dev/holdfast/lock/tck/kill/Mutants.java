@@ -24,7 +24,7 @@ final class Mutants {
                         "X7_cleanupKeepsUpWithCallsThatTimeOut"),
                 Mutant.of(
                         "grants a lock to each departed waiter in turn",
-                        "memory/MemoryLockTable.java",
+                        "internal/memory/MemoryLockTable.java",
                         "if (admitted && next.isPresent()) {",
                         "if (admitted) {",
                         "departed waiters",

@@ -10,7 +10,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.tck.DirectRun;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;

@@ -13,7 +13,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Saboteurs and mutants whose defect shows only when a lock has readers. */
 final class SharedDefects {
-    private static final String TABLE = "memory/MemoryLockTable.java";
+    private static final String TABLE = "internal/memory/MemoryLockTable.java";
     private static final String READERS = "internal/engine/state/Readers.java";
     private static final String EXCLUSION = "H1_readersAndWritersExcludeEachOther";
     private static final String ADMITS_READER = "(owner.shared() && isShared(owner.name()))";

@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConditionResult.Status;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;

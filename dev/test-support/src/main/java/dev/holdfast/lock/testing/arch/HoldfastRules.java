@@ -3,6 +3,7 @@ package dev.holdfast.lock.testing.arch;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.conditions.ArchPredicates.are;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
@@ -159,7 +160,7 @@ public final class HoldfastRules {
                 .because("a lock library must not add dependencies to an application");
     }
 
-    /** Forbids dependencies on the internal packages of lock-api from other modules. */
+    /** Forbids dependencies on lock-api's internal packages from other modules, except on the two that the TCK needs. */
     public static ArchRule internalsAreUnreachable() {
         return noClasses()
                 .that()
@@ -169,7 +170,8 @@ public final class HoldfastRules {
                         "dev.holdfast.lock.memory",
                         "dev.holdfast.lock.internal..")
                 .should()
-                .dependOnClassesThat(resideInAPackage("dev.holdfast.lock.internal.."))
+                .dependOnClassesThat(resideInAPackage("dev.holdfast.lock.internal..")
+                        .and(resideOutsideOfPackages(API + ".internal.hooks", API + ".internal.memory")))
                 .because("internal classes may change at any time");
     }
 

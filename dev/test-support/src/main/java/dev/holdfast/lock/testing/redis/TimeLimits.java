@@ -1,6 +1,6 @@
 package dev.holdfast.lock.testing.redis;
 
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.testing.Wait;
 import java.time.Duration;
 

@@ -28,12 +28,14 @@ class LockApiLayeringTest {
         noClasses()
                 .that()
                 .resideInAPackage(INTERNAL + "..")
+                .and()
+                .resideOutsideOfPackage(INTERNAL + ".memory")
                 .should()
                 .dependOnClassesThat()
                 .belongToAnyOf(LockClient.class, LockProviders.class, LockRequest.class, GuaranteeTable.class)
                 .orShould()
                 .dependOnClassesThat()
-                .resideInAPackage("dev.holdfast.lock.memory")
+                .resideInAnyPackage("dev.holdfast.lock.memory", INTERNAL + ".memory")
                 .check(CLASSES);
     }
 

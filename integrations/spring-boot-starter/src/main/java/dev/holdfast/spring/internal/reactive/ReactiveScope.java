@@ -5,7 +5,7 @@ import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.spi.support.ThreadOwner;
+import dev.holdfast.lock.internal.hooks.ThreadOwner;
 import dev.holdfast.spring.internal.OptionalLibraries;
 import dev.holdfast.spring.internal.cache.BackgroundWrites;
 import dev.holdfast.spring.internal.method.LockedMethod;

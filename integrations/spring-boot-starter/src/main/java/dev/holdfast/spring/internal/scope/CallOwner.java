@@ -2,7 +2,7 @@ package dev.holdfast.spring.internal.scope;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.spi.support.ThreadOwner;
+import dev.holdfast.lock.internal.hooks.ThreadOwner;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

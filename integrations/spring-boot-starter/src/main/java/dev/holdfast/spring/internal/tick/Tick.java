@@ -6,7 +6,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.Scope;
-import dev.holdfast.lock.spi.support.Mark;
+import dev.holdfast.lock.internal.hooks.Mark;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import java.time.Clock;
 import java.time.Duration;

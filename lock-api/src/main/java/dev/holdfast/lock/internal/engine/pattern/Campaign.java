@@ -113,7 +113,7 @@ public final class Campaign {
             engine.handleOf(lease).withhold();
         } else {
             // The application steps down by releasing its own lease. The campaign's lease outlasts the body.
-            Lease nested = Lease.of(engine.handleOf(lease).nested(() -> {
+            Lease nested = engine.leaseOf(engine.handleOf(lease).nested(() -> {
                 if (!interrupter.wasInterrupted()) {
                     interrupter.interrupt();
                 }

@@ -2,7 +2,7 @@ package dev.holdfast.lock.internal.engine.request;
 
 import dev.holdfast.lock.internal.Durations;
 import dev.holdfast.lock.internal.Names;
-import dev.holdfast.lock.spi.support.Mark;
+import dev.holdfast.lock.internal.hooks.Mark;
 import dev.holdfast.lock.spi.support.NameHashing;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockRefusedException;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.LockBackend;
 import java.lang.reflect.Proxy;
 import java.util.List;

@@ -11,7 +11,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
-import dev.holdfast.lock.tck.HostileNames;
+import dev.holdfast.lock.tck.internal.fixture.HostileNames;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

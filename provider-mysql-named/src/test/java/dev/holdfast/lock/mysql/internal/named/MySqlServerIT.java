@@ -19,7 +19,7 @@ import dev.holdfast.lock.Safety;
 import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.mysql.internal.server.SqlSession;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;

@@ -14,7 +14,7 @@ import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.TestServer;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;

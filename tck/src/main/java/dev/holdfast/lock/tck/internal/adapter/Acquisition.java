@@ -3,7 +3,7 @@ package dev.holdfast.lock.tck.internal.adapter;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.spi.LeaseSource;
+import dev.holdfast.lock.internal.hooks.LeaseSource;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.internal.adapter.Callers.Caller;

@@ -4,6 +4,7 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.internal.hooks.Leases;
 import dev.holdfast.lock.tck.LockAdapter;
 import dev.holdfast.lock.tck.internal.adapter.Callers.Caller;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
@@ -117,7 +118,7 @@ final class AdapterDriver implements LockDriver {
             try {
                 Optional<Acquisition> granted = attempt(request, deadline);
                 if (granted.isPresent() || System.nanoTime() - deadline >= 0) {
-                    return granted.map(Lease::of);
+                    return granted.map(Leases::of);
                 }
             } catch (LockUnavailableException e) {
                 orphanedLeases.put(request.name(), lease(request));
@@ -192,14 +193,14 @@ final class AdapterDriver implements LockDriver {
     public Optional<Lease> renewEnded(Lease lease) throws InterruptedException {
         Optional<Acquisition> renewed = acquisition(lease).extendAsNewLease();
         renewed.ifPresent(unreleased::add);
-        return renewed.map(Lease::of);
+        return renewed.map(Leases::of);
     }
 
     @Override
     public Optional<Lease> regained(Lease lease) {
         Optional<Acquisition> regained = acquisition(lease).regained();
         regained.ifPresent(unreleased::add);
-        return regained.map(Lease::of);
+        return regained.map(Leases::of);
     }
 
     Class<?> adapterClass() {

@@ -12,7 +12,7 @@ import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.Waiting;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.Injection;

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.tck.internal.catalog;
 
-import dev.holdfast.lock.tck.Profile;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -6,12 +6,12 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.failure;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockRequest;
-import dev.holdfast.lock.tck.HostileNames;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.EngineCheck;
 import dev.holdfast.lock.tck.internal.catalog.Exclusive;
 import dev.holdfast.lock.tck.internal.catalog.Title;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
+import dev.holdfast.lock.tck.internal.fixture.HostileNames;
 import dev.holdfast.lock.tck.internal.fixture.TestClient;
 import java.lang.reflect.InvocationTargetException;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package dev.holdfast.lock.tck.internal.fault;
 
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MissingHook;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.ServerNode;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,7 +4,7 @@ import static dev.holdfast.lock.tck.internal.fixture.CheckAssertions.assertConcl
 
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.tck.ServerNode;
-import dev.holdfast.lock.tck.SkipReason;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.fault.NodeSelection;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;

@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.report;
 
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.SkipReason;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.history.CheckHistory;
 import dev.holdfast.lock.tck.internal.history.Evidence;
 import java.util.List;

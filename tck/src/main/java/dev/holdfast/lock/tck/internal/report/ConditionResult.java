@@ -1,10 +1,10 @@
 package dev.holdfast.lock.tck.internal.report;
 
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.report.MatrixCell.Evidence;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

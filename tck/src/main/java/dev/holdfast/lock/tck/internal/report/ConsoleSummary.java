@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.report;
 
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

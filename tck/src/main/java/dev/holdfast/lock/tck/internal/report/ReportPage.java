@@ -2,10 +2,10 @@ package dev.holdfast.lock.tck.internal.report;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Rules;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -1,9 +1,9 @@
 package dev.holdfast.lock.tck.internal.runner;
 
 import dev.holdfast.lock.tck.MissingHook;
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.TestClock;
 import dev.holdfast.lock.tck.internal.report.Failure;

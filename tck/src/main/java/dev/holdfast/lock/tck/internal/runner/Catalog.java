@@ -1,11 +1,11 @@
 package dev.holdfast.lock.tck.internal.runner;
 
 import dev.holdfast.lock.tck.LockProviderTck;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Rule;
 import dev.holdfast.lock.tck.internal.catalog.Category;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.LockKind;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import java.lang.reflect.Method;
 import java.util.ArrayList;

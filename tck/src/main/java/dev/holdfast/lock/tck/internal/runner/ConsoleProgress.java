@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.runner;
 
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.report.ReportPage;
 import java.io.PrintStream;

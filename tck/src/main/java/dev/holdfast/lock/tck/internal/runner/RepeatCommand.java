@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.runner;
 
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.checks.NemesisChecks;
 import java.io.IOException;

@@ -6,8 +6,9 @@ import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
-import dev.holdfast.lock.memory.MemoryLockProvider;
-import dev.holdfast.lock.memory.MemoryServer;
+import dev.holdfast.lock.internal.hooks.Leases;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend;
@@ -97,7 +98,7 @@ public final class BackendDriver implements LockDriver {
                 if (backend.acquire(lease, lease.deadline()) instanceof AcquireResult.Granted granted) {
                     lease.start(granted);
                     leases.put(lease.id(), lease);
-                    return Optional.of(Lease.of(lease));
+                    return Optional.of(Leases.of(lease));
                 }
                 if (last) {
                     return Optional.empty();
@@ -119,7 +120,7 @@ public final class BackendDriver implements LockDriver {
     @Override
     public Optional<Lease> renewEnded(Lease lease) throws InterruptedException {
         BackendLease revived = source(lease).copy();
-        return revived.renew() ? Optional.of(Lease.of(revived)) : Optional.empty();
+        return revived.renew() ? Optional.of(Leases.of(revived)) : Optional.empty();
     }
 
     /** Returns whether the servers confirm that the lease, which may have ended, still owns its lock. */

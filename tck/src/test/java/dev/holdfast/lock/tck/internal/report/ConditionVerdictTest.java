@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.report.CheckResult.Outcome;
 import dev.holdfast.lock.tck.internal.report.ConditionResult.Status;
 import dev.holdfast.lock.tck.internal.report.MatrixCell.Evidence;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.Event.Kind;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.io.StringReader;

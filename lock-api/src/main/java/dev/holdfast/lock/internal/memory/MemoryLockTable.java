@@ -1,4 +1,4 @@
-package dev.holdfast.lock.memory;
+package dev.holdfast.lock.internal.memory;
 
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;

@@ -1,6 +1,5 @@
-package dev.holdfast.lock.spi;
+package dev.holdfast.lock.internal.hooks;
 
-import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LeaseState;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -11,55 +10,54 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * For test tools only: the state behind a {@link Lease}. A tool implements this interface to present another library's
- * lock as a lease. Implementations must be thread-safe, and only {@link #release()} may block.
- *
- * @see Lease#of
+ * The state behind a {@code Lease}, whose methods give the contracts. The engine implements this interface for its own
+ * grants, and the TCK for a backend's holds and for the locks of other libraries. Implementations must be thread-safe,
+ * and only {@link #release()} may block.
  */
 public interface LeaseSource {
-    /** See {@link Lease#name()}. */
+    /** See {@code Lease.name}. */
     String name();
 
-    /** See {@link Lease#id()}. */
+    /** See {@code Lease.id}. */
     String id();
 
-    /** See {@link Lease#findToken()}. */
+    /** See {@code Lease.findToken}. */
     OptionalLong token();
 
-    /** See {@link Lease#duration()}. */
+    /** See {@code Lease.duration}. */
     Duration duration();
 
-    /** See {@link Lease#state()}. */
+    /** See {@code Lease.state}. */
     LeaseState state();
 
-    /** See {@link Lease#remaining()}. */
+    /** See {@code Lease.remaining}. */
     Duration remaining();
 
     /** Describes why the lease was lost, or returns the fallback if it was not. */
     String lossDetail(String fallback);
 
-    /** See {@link Lease#onLost}. */
+    /** See {@code Lease.onLost}. */
     void onLost(Consumer<? super LeaseLoss> listener);
 
-    /** See {@link Lease#release()}. */
+    /** See {@code Lease.release}. */
     ReleaseOutcome release();
 
-    /** See {@link Lease#releaseAsync()}. The default implementation blocks in {@link #release()}. */
+    /** See {@code Lease.releaseAsync}. The default implementation blocks in {@link #release()}. */
     default CompletableFuture<ReleaseOutcome> releaseAsync() {
         return CompletableFuture.completedFuture(release());
     }
 
-    /** See {@link Lease#reportLoss}. The default implementation only releases the lock. */
+    /** See {@code Lease.reportLoss}. The default implementation only releases the lock. */
     default void reportLoss(String detail) {
         var unused = releaseAsync();
     }
 
-    /** See {@link Lease#isShared()}. */
+    /** See {@code Lease.isShared}. */
     default boolean isShared() {
         return false;
     }
 
-    /** See {@link Lease#permit()}. */
+    /** See {@code Lease.permit}. */
     default OptionalInt permit() {
         return OptionalInt.empty();
     }

@@ -1,9 +1,9 @@
-package dev.holdfast.lock.spi.support;
+package dev.holdfast.lock.internal.hooks;
 
 import dev.holdfast.lock.LockRequest;
 
 /**
- * For integrations only: the {@linkplain LockRequest#owner owner} of a lock that guards no work, and only records for its
+ * The {@linkplain LockRequest#owner owner} of a lock that guards no work, and only records for its
  * {@linkplain LockRequest#holdAtLeast minimum hold time} that work has begun. The Spring Boot starter marks a job's ticks
  * with it.
  *

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck;
+package dev.holdfast.lock.tck.internal.catalog;
 
 import java.util.Locale;
 
@@ -22,7 +22,6 @@ public enum Profile {
     /** Returns the profile of this run. */
     public static Profile current() {
         String name = System.getProperty(PROPERTY, "quick");
-        // The other values are not constants, because a new constant would break exhaustive switches.
         return switch (name.toLowerCase(Locale.ROOT)) {
             case "safety", "gate", "smoke", "regression", "quick" -> QUICK;
             case "full" -> FULL;

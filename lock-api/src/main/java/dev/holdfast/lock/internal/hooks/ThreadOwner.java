@@ -1,9 +1,9 @@
-package dev.holdfast.lock.spi.support;
+package dev.holdfast.lock.internal.hooks;
 
 import dev.holdfast.lock.LockRequest;
 
 /**
- * For integrations only: an {@linkplain LockRequest#owner owner} that acts for a thread during part of its hold. The
+ * An {@linkplain LockRequest#owner owner} that acts for a thread during part of its hold. The
  * Spring Boot starter uses it for a call whose work can outlast the thread's part, so that only code inside or around
  * the call shares the lock.
  */

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.mysql;
+package dev.holdfast.lock.mysql.internal.tls;
 
 import com.mysql.cj.conf.PropertySet;
 import com.mysql.cj.conf.RuntimeProperty;
@@ -19,12 +19,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets Connector/J use the PEM files of {@link Tls} in place of password-protected key store files, and lets it close
- * a TLS connection without waiting for the server. This class is public only because Connector/J instantiates it by name.
+ * a TLS connection without waiting for the server. Connector/J instantiates this class by name.
  */
 @SuppressWarnings("TypeParameterUnusedInFormals") // required by Connector/J's interface
 public final class TlsSocketFactory extends StandardSocketFactory {
     /** The connection property that holds the key of a registered context, or is empty for the driver's own TLS. */
-    static final String CONTEXT = "holdfastTlsContext";
+    public static final String CONTEXT = "holdfastTlsContext";
 
     private static final Map<String, Tls> CONTEXTS = new ConcurrentHashMap<>();
 
@@ -34,13 +34,14 @@ public final class TlsSocketFactory extends StandardSocketFactory {
     public TlsSocketFactory() {}
 
     /** Registers a context and returns its key, for use as the property {@link #CONTEXT}. */
-    static String register(Tls context) {
+    public static String register(Tls context) {
         String key = UUID.randomUUID().toString();
         CONTEXTS.put(key, context);
         return key;
     }
 
-    static void unregister(String key) {
+    /** Removes the context that has this key. */
+    public static void unregister(String key) {
         CONTEXTS.remove(key);
     }
 

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.tck;
+package dev.holdfast.lock.tck.internal.catalog;
 
 /** The reason why a check was skipped. Skipping a check for any other reason fails the run. */
 public enum SkipReason {

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.memory;
+package dev.holdfast.lock.internal.memory;
 
 import dev.holdfast.lock.internal.SystemTime;
 import dev.holdfast.lock.spi.TimeSource;

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.memory;
+package dev.holdfast.lock.internal.memory;
 
 import static dev.holdfast.lock.Fault.CLIENT_CRASH;
 import static dev.holdfast.lock.Fault.CLIENT_PARTITION;
@@ -23,7 +23,7 @@ import dev.holdfast.lock.Option;
 import dev.holdfast.lock.Reentrancy;
 import dev.holdfast.lock.Scope;
 import dev.holdfast.lock.Waiting;
-import dev.holdfast.lock.memory.MemoryServer.Link;
+import dev.holdfast.lock.internal.memory.MemoryServer.Link;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import dev.holdfast.lock.spi.LockProvider;

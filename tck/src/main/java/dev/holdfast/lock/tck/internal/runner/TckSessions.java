@@ -1,5 +1,6 @@
-package dev.holdfast.lock.tck;
+package dev.holdfast.lock.tck.internal.runner;
 
+import dev.holdfast.lock.tck.LockProviderTck;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.TreeSet;

@@ -1,4 +1,4 @@
-package dev.holdfast.lock.postgresql;
+package dev.holdfast.lock.postgresql.internal;
 
 import dev.holdfast.lock.spi.Tls;
 import java.io.IOException;
@@ -13,7 +13,7 @@ import javax.net.ssl.SSLSocket;
 import org.postgresql.ssl.WrappedFactory;
 
 /**
- * Gives the PostgreSQL driver a client's TLS context. It is public only because the driver instantiates it by name.
+ * Gives the PostgreSQL driver a client's TLS context.
  *
  * <p>The driver's own loading of keys would differ from that of the other providers.
  */
@@ -31,7 +31,8 @@ public final class TlsSocketFactory extends WrappedFactory {
         verifiesHost = tls.verifiesHost();
     }
 
-    static void register(Tls tls, Properties properties) {
+    /** Registers a context, and sets the connection properties that select it. */
+    public static void register(Tls tls, Properties properties) {
         String key = UUID.randomUUID().toString();
         CONTEXTS.put(key, tls);
         properties.setProperty("sslmode", tls.verifiesHost() ? "verify-full" : "verify-ca");
@@ -39,7 +40,8 @@ public final class TlsSocketFactory extends WrappedFactory {
         properties.setProperty(KEY, key);
     }
 
-    static void unregister(Properties properties) {
+    /** Removes the context that the properties select. */
+    public static void unregister(Properties properties) {
         CONTEXTS.remove(properties.getProperty(KEY, ""));
     }
 

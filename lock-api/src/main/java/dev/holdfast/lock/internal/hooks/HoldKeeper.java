@@ -1,4 +1,4 @@
-package dev.holdfast.lock.spi.support;
+package dev.holdfast.lock.internal.hooks;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockListener;
@@ -6,7 +6,7 @@ import dev.holdfast.lock.LockRequest;
 import java.util.List;
 
 /**
- * For integrations only: a listener that lets a thread's transactions keep the exclusive locks of its blocking calls. A
+ * A listener that lets a thread's transactions keep the exclusive locks of its blocking calls. A
  * client has at most one keeper, which receives no other events.
  *
  * <p>The keeper does not see readers, semaphores with several permits, the requests of a {@link ThreadOwner}, or those

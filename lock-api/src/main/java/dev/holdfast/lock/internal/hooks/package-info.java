@@ -1,0 +1,8 @@
+/**
+ * Hooks for Holdfast's own modules, which can change with any build. The Spring Boot starter uses {@link HoldKeeper},
+ * {@link ThreadOwner} and {@link Mark}. The TCK uses {@link LeaseSource} and {@link Leases}.
+ */
+@NullMarked
+package dev.holdfast.lock.internal.hooks;
+
+import org.jspecify.annotations.NullMarked;
