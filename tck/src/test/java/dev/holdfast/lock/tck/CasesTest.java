@@ -40,7 +40,7 @@ class CasesTest {
     }
 
     private static boolean isCheck(String name) {
-        return Catalog.checks().stream().anyMatch(check -> check.shortName().equals(name));
+        return Catalog.checks().stream().anyMatch(check -> check.name().equals(name));
     }
 
     /** Returns whether the module has a class, or a declared or inherited {@code Class.method}, of this name. */
@@ -57,7 +57,8 @@ class CasesTest {
     }
 
     private static Optional<Path> sourceFile(String module, String className) throws IOException {
-        for (String directory : List.of(module, "provider-" + module, "integrations/" + module, "test-support")) {
+        for (String directory :
+                List.of(module, "provider-" + module, "integrations/" + module, "dev/" + module, "dev/test-support")) {
             Path sources = Path.of("..", directory, "src");
             if (Files.isDirectory(sources)) {
                 try (Stream<Path> files = Files.walk(sources)) {

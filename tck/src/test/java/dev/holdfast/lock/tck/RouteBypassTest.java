@@ -3,6 +3,7 @@ package dev.holdfast.lock.tck;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.internal.SystemTime;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.fixture.RouteBypass;
 import dev.holdfast.lock.tck.internal.report.CheckResult.Outcome;
@@ -17,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class RouteBypassTest {
     private static final String CHECKS =
-            "E3_freeForEveryClientAfterRelease|G1_underClientPartition|X3_unclearAcquireHoldsNothing";
+            "E3_freeForEveryClientAfterRelease|G1_underClientPartition|X3_acquireWithUnknownOutcomeHoldsNothing";
 
     @TempDir
     Path reports = Path.of("");

@@ -10,9 +10,9 @@ import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MemoryHarness;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Category;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.fault.Proxies;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
@@ -70,13 +70,13 @@ class CorrectDesignsTest {
                                 return true;
                             }
                         },
-                        "(E[1-5]|F[246]|R[12])_.*|F1_tokensRise(Who|Across|After|InOrder).*"),
+                        "(E[1-5]|F[246]|R[12])_.*|F1_tokensRise(Across(Clients|Server)|After|InOrder).*"),
                 15);
     }
 
     @Test
     void undeclaredCounterPerNameIsDiagnosed() {
-        assertThat(run(new CounterPerName(), "E4_.*|E1_contenders.*").failures())
+        assertThat(run(new CounterPerName(), "E4_.*|E1_simultaneous.*").failures())
                 .hasSize(2)
                 .allSatisfy(failure -> {
                     assertThat(failure.result().detail())

@@ -12,7 +12,7 @@ import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MemoryHarness;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
 import dev.holdfast.lock.tck.internal.report.Report;
@@ -156,7 +156,7 @@ class LeaseChoiceTest {
                 return isGranted(result) || !stolen.add(attempt.name()) ? result : steal(client, attempt, deadline);
             }
         };
-        assertThat(ConsoleSummary.of(run(backend, "E1_contenders.*")))
+        assertThat(ConsoleSummary.of(run(backend, "E1_simultaneous.*")))
                 .contains("Mutual exclusion:    FAILED", "LockUnavailableException");
         assertThat(backend.leaseSeconds).containsExactly(2L);
     }
@@ -217,7 +217,7 @@ class LeaseChoiceTest {
                 return lease().multipliedBy(5);
             }
         };
-        Report report = run(harness, "G8_requestArrivesAfterARivalHasComeAndGone");
+        Report report = run(harness, "G8_requestArrivesAfterAnotherHoldersRelease");
         assertThat(ConsoleSummary.of(report)).contains("Lease: 2000 ms").doesNotContain("repeated");
         assertThat(report.count(CheckResult.Outcome.PASSED)).isOne();
     }

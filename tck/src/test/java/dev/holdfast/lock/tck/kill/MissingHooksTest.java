@@ -6,9 +6,9 @@ import dev.holdfast.lock.tck.Clock;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MissingHook;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.ServerNode;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
@@ -73,7 +73,7 @@ class MissingHooksTest {
     @MethodSource({"nodeHooks", "otherHooks"})
     void allChecksPassWithout(String hook) {
         // The two heap measurements are slow, and treat every hook as optional in one place.
-        assertPassesWithout(hook, "(?!G7_|C8_idleNamesCostNoClient).*");
+        assertPassesWithout(hook, "(?!G7_|C8_idleLocksUseNoClient).*");
     }
 
     @Test
@@ -145,7 +145,7 @@ class MissingHooksTest {
     private void assertPasses(QuorumCluster cluster, Harness harness, String checks) {
         Report report = DirectRun.of(harness, Catalog.all(Profile.QUICK), checks, reports);
         assertThat(report.failures())
-                .extracting(failure -> failure.check().shortName() + ": "
+                .extracting(failure -> failure.check().name() + ": "
                         + failure.result().detail().replaceFirst("(?s)events:.*", ""))
                 .isEmpty();
         assertThat(report.count(CheckResult.Outcome.PASSED) + report.count(CheckResult.Outcome.SKIPPED))

@@ -7,7 +7,7 @@ import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.tck.DirectRun;
-import dev.holdfast.lock.tck.Profile;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.Report;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
@@ -44,7 +44,7 @@ class UnknownOutcomesTest {
         assertThat(report.failures())
                 .isNotEmpty()
                 .extracting(failure ->
-                        failure.check().shortName() + ": " + failure.result().finding())
+                        failure.check().name() + ": " + failure.result().finding())
                 .filteredOn(finding -> finding.contains(CheckRunner.VIOLATION) || finding.contains("do not allow"))
                 .isEmpty();
     }

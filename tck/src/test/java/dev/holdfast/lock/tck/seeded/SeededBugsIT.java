@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.report.CheckResult;
 import dev.holdfast.lock.tck.internal.report.ConditionResult.Status;
 import dev.holdfast.lock.tck.internal.report.ConsoleSummary;
@@ -73,7 +73,7 @@ class SeededBugsIT {
     void revocationIsNotTestedWithoutItsHook(@TempDir Path reports) {
         String checks = Catalog.checks().stream()
                 .filter(check -> check.condition() == Condition.REVOCATION)
-                .map(Check::shortName)
+                .map(Check::name)
                 .collect(Collectors.joining("|"));
         Harness complete = servers.harness(RedisVariant.ATOMIC);
         Harness withoutHook = new Harness() {

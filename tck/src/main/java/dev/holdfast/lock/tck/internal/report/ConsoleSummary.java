@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.report;
 
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -98,7 +98,7 @@ public final class ConsoleSummary {
                 .map(f -> "[%s] Timed out: %s: %s\n"
                         .formatted(
                                 f.label(),
-                                f.check().shortName(),
+                                f.check().name(),
                                 report.bugReport(f)
                                         .observation()
                                         .lines()

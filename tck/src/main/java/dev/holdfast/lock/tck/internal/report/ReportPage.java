@@ -2,10 +2,10 @@ package dev.holdfast.lock.tck.internal.report;
 
 import dev.holdfast.lock.Fault;
 import dev.holdfast.lock.Property;
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Rules;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -325,7 +325,7 @@ public final class ReportPage {
 
     /** Appends the rules, message and timeline of a check, and closes its {@code details} element. */
     private void details(Check check, CheckResult result) {
-        add("<p class=\"rule\"><code>%s</code></p>", check.shortName());
+        add("<p class=\"rule\"><code>%s</code></p>", check.name());
         for (String rule : check.rules()) {
             add("<p class=\"rule\"><b>%s</b> %s</p>", rule, Rules.text(rule));
         }

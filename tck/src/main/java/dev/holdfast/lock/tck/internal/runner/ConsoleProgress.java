@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.runner;
 
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.fixture.SkippedCheck;
 import dev.holdfast.lock.tck.internal.report.ReportPage;
 import java.io.PrintStream;
@@ -46,7 +46,7 @@ public final class ConsoleProgress implements TestExecutionListener {
             }
             return;
         }
-        String name = test.getDisplayName().replaceFirst("^required_", "").replaceFirst("\\(CheckContext\\)$", "");
+        String name = test.getDisplayName().replaceFirst("\\(CheckContext\\)$", "");
         long millis = (System.nanoTime() - startedAt.getOrDefault(test.getUniqueId(), System.nanoTime())) / 1_000_000;
         if (thrown instanceof SkippedCheck skip) {
             skipped.merge(skip.reason(), 1, Integer::sum);

@@ -1,7 +1,7 @@
 package dev.holdfast.lock.tck.internal.runner;
 
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.checks.NemesisChecks;
 import java.io.IOException;
@@ -55,7 +55,7 @@ public final class RepeatCommand {
     /** Returns the command for a check; {@code seed} is that of its random schedule, if it has one. */
     String of(Check check, OptionalLong seed) {
         try {
-            return command.apply(new Selection(check.shortName(), seed)).stream()
+            return command.apply(new Selection(check.name(), seed)).stream()
                     .map(RepeatCommand::quote)
                     .collect(Collectors.joining(" "));
         } catch (UncheckedIOException e) {

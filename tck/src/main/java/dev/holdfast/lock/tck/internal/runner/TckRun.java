@@ -7,11 +7,11 @@ import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MissingHook;
 import dev.holdfast.lock.tck.Route;
-import dev.holdfast.lock.tck.SkipReason;
 import dev.holdfast.lock.tck.internal.adapter.AdapterHarness;
 import dev.holdfast.lock.tck.internal.catalog.Check;
 import dev.holdfast.lock.tck.internal.catalog.Condition;
 import dev.holdfast.lock.tck.internal.catalog.Modes;
+import dev.holdfast.lock.tck.internal.catalog.SkipReason;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.fixture.CheckContext;
 import dev.holdfast.lock.tck.internal.fixture.Describe;
@@ -413,10 +413,7 @@ public final class TckRun {
         ctx.setLeaseFactor(failed.leaseFactor() * 2);
         report.addNote("%s was repeated with a lease of %s, because an operation was late or failed. With %s: %s"
                 .formatted(
-                        check.shortName(),
-                        Describe.duration(ctx.lease()),
-                        Describe.duration(failed.lease()),
-                        observation));
+                        check.name(), Describe.duration(ctx.lease()), Describe.duration(failed.lease()), observation));
         execute(check, ctx, () -> CheckExecution.invoke(check.method(), ctx));
     }
 

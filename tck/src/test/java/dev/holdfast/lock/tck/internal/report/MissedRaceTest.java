@@ -7,9 +7,9 @@ import dev.holdfast.lock.spi.LockProvider;
 import dev.holdfast.lock.tck.DirectRun;
 import dev.holdfast.lock.tck.Harness;
 import dev.holdfast.lock.tck.MemoryHarness;
-import dev.holdfast.lock.tck.Profile;
 import dev.holdfast.lock.tck.Route;
 import dev.holdfast.lock.tck.internal.catalog.Check;
+import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.internal.catalog.Suite;
 import dev.holdfast.lock.tck.internal.runner.Catalog;
 import java.nio.file.Path;
@@ -32,7 +32,7 @@ class MissedRaceTest {
 
         // The checks that did not run would prevent a pass anyway.
         List<Check> checks = filtered.checks().stream()
-                .filter(check -> check.shortName().matches(names))
+                .filter(check -> check.name().matches(names))
                 .toList();
         Report report = new Report("two checks", new Suite("quick", Profile.QUICK, checks));
         for (Check check : checks) {
