@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class CommandsIT {
     /** Matches a command in a code span or a code block, up to a comment or the end of the line. */
     private static final Pattern COMMAND =
-            Pattern.compile("(\\./holdfast|\\./verify|examples/run|bench/run)((?: +[^\\s`#|&]+)*)");
+            Pattern.compile("(\\./holdfast|\\./verify|examples/run|dev/bench/run)((?: +[^\\s`#|&]+)*)");
 
     private static final Pattern SPAN = Pattern.compile("`([^`\\n]+)`");
 
@@ -100,7 +100,7 @@ class CommandsIT {
                 }
             }
             default -> {
-                Path sources = Markdown.ROOT.resolve("bench/src/main/java/dev/holdfast/lock/bench");
+                Path sources = Markdown.ROOT.resolve("dev/bench/src/main/java/dev/holdfast/lock/bench");
                 for (String argument : arguments) {
                     if (argument.startsWith("-")) {
                         assertThat(Markdown.text(sources.resolve("Bench.java"))).contains("\"" + argument + "\"");

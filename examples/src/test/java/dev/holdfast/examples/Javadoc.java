@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 final class Javadoc {
     static final Path OVERVIEW = Markdown.ROOT.resolve("lock-api/src/main/javadoc/overview.html");
     static final Path API = Markdown.ROOT.resolve("lock-api/src/main/java/dev/holdfast/lock");
-    static final Path JDBC = Markdown.ROOT.resolve("jdbc/src/main/java/dev/holdfast/lock/jdbc");
+    static final Path JDBC = Markdown.ROOT.resolve("integrations/jdbc/src/main/java/dev/holdfast/lock/jdbc");
     static final Path STARTER =
             Markdown.ROOT.resolve("integrations/spring-boot-starter/src/main/java/dev/holdfast/spring");
 

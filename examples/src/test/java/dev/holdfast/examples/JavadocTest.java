@@ -29,8 +29,8 @@ class JavadocTest {
 
     @Test
     void fenceTableMatchesItsScript() {
-        String script = Markdown.text(
-                Markdown.ROOT.resolve("jdbc/src/main/resources/dev/holdfast/lock/jdbc/R__holdfast_fence.sql"));
+        String script = Markdown.text(Markdown.ROOT.resolve(
+                "integrations/jdbc/src/main/resources/dev/holdfast/lock/jdbc/R__holdfast_fence.sql"));
         assertThat(Javadoc.text(Javadoc.JDBC.resolve("TransactionFence.java"))).containsIgnoringWhitespaces(script);
         assertThat(Javadoc.text(Javadoc.STARTER.resolve("DistributedLock.java")))
                 .containsIgnoringWhitespaces(script);

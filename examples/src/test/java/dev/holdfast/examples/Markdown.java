@@ -25,21 +25,26 @@ final class Markdown {
 
     /** Returns the pages in the root, in modules and under {@code docs}. */
     static List<Path> pages() {
-        return pagesIn(ROOT, 3).stream().sorted().toList();
+        return files(".md", 3);
     }
 
-    /** Stays out of the directories in which the parallel build of another module deletes files. */
-    private static List<Path> pagesIn(Path directory, int depth) {
-        List<Path> pages = new ArrayList<>();
+    /** Returns the project's files with this extension, down to this many levels of directories. */
+    static List<Path> files(String extension, int depth) {
+        return filesIn(ROOT, extension, depth).stream().sorted().toList();
+    }
+
+    /** Stays out of the directories in which Git or the parallel build of another module deletes files. */
+    private static List<Path> filesIn(Path directory, String extension, int depth) {
+        List<Path> found = new ArrayList<>();
         try (Stream<Path> files = Files.list(directory)) {
             for (Path file : files.toList()) {
-                if (file.toString().endsWith(".md")) {
-                    pages.add(file);
-                } else if (depth > 1 && Files.isDirectory(file) && !file.endsWith("target")) {
-                    pages.addAll(pagesIn(file, depth - 1));
+                if (file.toString().endsWith(extension)) {
+                    found.add(file);
+                } else if (depth > 1 && Files.isDirectory(file) && !file.endsWith("target") && !file.endsWith(".git")) {
+                    found.addAll(filesIn(file, extension, depth - 1));
                 }
             }
-            return pages;
+            return found;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

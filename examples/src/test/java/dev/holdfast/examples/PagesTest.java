@@ -5,8 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.Option;
-import dev.holdfast.lock.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.spi.LockProvider;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -16,19 +17,23 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks the headings of the backend pages, the option tables, the MySQL samples' mode, and the links on all pages. */
+/** Checks the manual's size, the backend pages' headings, the option tables, the MySQL samples' mode, and all links. */
 class PagesTest {
     private static final List<String> HEADINGS =
-            List.of("Connecting", "Options", "Guarantees", "Failure modes", "Limits");
+            List.of("Connecting", "Privileges", "Options", "Guarantees", "Failure modes");
     private static final Path CONFIGURATION = Markdown.ROOT.resolve("docs/configuration.md");
-    private static final Path CREDENTIALS = Markdown.ROOT.resolve("docs/tls-and-credentials.md");
+    private static final Pattern MANUAL =
+            Pattern.compile("README\\.md|docs/(backends/)?(?!architecture|benchmarks|decisions|verdicts)[\\w-]+\\.md");
+    private static final Pattern PAGE_IN_CODE = Pattern.compile("(docs/[\\w/-]+\\.md)(?:#([\\w-]+))?");
     private static final Pattern LINK = Pattern.compile("\\]\\((?!http)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
     private static final Pattern MYSQL_CLIENT =
@@ -42,12 +47,22 @@ class PagesTest {
         return Markdown.pages().stream();
     }
 
-    /** Returns the provider's page, or for MySQL the page of each mode. */
-    private static Stream<Path> pagesOf(LockProvider provider) {
-        Stream<String> names = provider.scheme().equals("mysql")
-                ? Stream.of("mysql", "mysql-named-locks")
-                : Stream.of(provider.scheme());
-        return names.map(name -> Markdown.ROOT.resolve("docs/backends/" + name + ".md"));
+    private static Path pageOf(LockProvider provider) {
+        return Markdown.ROOT.resolve("docs/backends/" + provider.scheme() + ".md");
+    }
+
+    /** Counts words as {@code wc -w} does. The pages for contributors are not part of the manual. */
+    @Test
+    void manualStaysShort() {
+        List<Path> manual = pages().filter(
+                        page -> MANUAL.matcher(Markdown.name(page)).matches())
+                .toList();
+        assertThat(manual).contains(CONFIGURATION).hasSizeLessThanOrEqualTo(25);
+        assertThat(manual.stream()
+                        .mapToInt(page -> Markdown.text(page).split("\\s+", 0).length)
+                        .sum())
+                .as("words in the manual")
+                .isLessThanOrEqualTo(32_000);
     }
 
     @Test
@@ -59,8 +74,7 @@ class PagesTest {
     @ParameterizedTest
     @MethodSource("providers")
     void backendPagesHaveTheSameHeadings(LockProvider provider) {
-        assertThat(pagesOf(provider))
-                .allSatisfy(page -> assertThat(headings(page, "## ")).containsExactlyElementsOf(HEADINGS));
+        assertThat(headings(pageOf(provider), "## ")).containsExactlyElementsOf(HEADINGS);
     }
 
     @ParameterizedTest
@@ -68,7 +82,7 @@ class PagesTest {
     void optionTableMatchesTheCode(LockProvider provider) {
         Map<String, String> documented = connectionOptions();
         documented.keySet().retainAll(names(provider.options()));
-        pagesOf(provider).forEach(page -> documented.putAll(options(page, "Options")));
+        documented.putAll(options(pageOf(provider), "Options"));
         assertMatches(documented, provider.options());
     }
 
@@ -112,8 +126,8 @@ class PagesTest {
 
     /** Returns the TLS and credential options, which one page documents for all providers. */
     private static Map<String, String> connectionOptions() {
-        Map<String, String> options = options(CREDENTIALS, "TLS");
-        options.putAll(options(CREDENTIALS, "Rotating credentials"));
+        Map<String, String> options = options(CONFIGURATION, "TLS");
+        options.putAll(options(CONFIGURATION, "Passwords"));
         return options;
     }
 
@@ -149,12 +163,27 @@ class PagesTest {
             Path target = link.group(1).isEmpty()
                     ? page
                     : page.resolveSibling(link.group(1)).normalize();
-            if (!target.toFile().exists()
-                    || (link.group(2) != null && !anchors(target).contains(link.group(2)))) {
+            if (!resolves(target, link.group(2))) {
                 dead.add(link.group());
             }
         });
         assertThat(dead).isEmpty();
+    }
+
+    @Test
+    void messagesAndCommentsNameExistingPages() {
+        List<MatchResult> mentions = Markdown.files(".java", Integer.MAX_VALUE).stream()
+                .flatMap(source -> PAGE_IN_CODE.matcher(Markdown.text(source)).results())
+                .toList();
+        assertThat(mentions).isNotEmpty();
+        assertThat(mentions)
+                .filteredOn(mention -> !resolves(Markdown.ROOT.resolve(mention.group(1)), mention.group(2)))
+                .map(MatchResult::group)
+                .isEmpty();
+    }
+
+    private static boolean resolves(Path target, @Nullable String anchor) {
+        return Files.exists(target) && (anchor == null || anchors(target).contains(anchor));
     }
 
     private static Set<String> anchors(Path page) {

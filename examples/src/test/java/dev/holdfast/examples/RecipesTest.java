@@ -107,6 +107,16 @@ class RecipesTest {
     }
 
     @Test
+    void lockLastsFromOneRequestToTheNext() throws Exception {
+        LockRequest document = LockRequest.of("document:7");
+        String sample = sample("concepts.md", "document:7").replace("// In a later request", "report(); //");
+        AtomicBoolean busy = new AtomicBoolean();
+        recipes.run(sample, () -> busy.getAndSet(!second.tryRun(document, lease -> {})), first);
+        assertThat(busy).as("busy between the requests").isTrue();
+        assertThat(second.tryRun(document, lease -> {})).as("free afterwards").isTrue();
+    }
+
+    @Test
     void stuckLockIsFreed() throws Exception {
         LockRequest nightly = LockRequest.of("nightly");
         try (Lease stuck = first.acquire(nightly)) {
@@ -240,18 +250,18 @@ class RecipesTest {
 
     /** Returns the recipe, and one tick of a scheduler, which accepts no checked exception. */
     private static String scheduledJob() {
-        return sample("patterns.md", "hourly-report") + "((Runnable) job).run();";
+        return sample("jobs.md", "hourly-report") + "((Runnable) job).run();";
     }
 
     /** Creates a database with the recipe's table, and returns the recipe with the variables that it uses. */
     private static String workOnce() {
         String url = "jdbc:h2:mem:" + UUID.randomUUID() + ";DB_CLOSE_DELAY=-1";
-        new JdbcTemplate(new DriverManagerDataSource(url)).execute(sample("patterns.md", "CREATE TABLE finished_work"));
+        new JdbcTemplate(new DriverManagerDataSource(url)).execute(sample("jobs.md", "CREATE TABLE finished_work"));
         return """
                 var database = new org.springframework.jdbc.datasource.DriverManagerDataSource("%s");
                 var jdbc = new org.springframework.jdbc.core.JdbcTemplate(database);
                 var transactions = new org.springframework.transaction.support.TransactionTemplate(
                         new org.springframework.jdbc.support.JdbcTransactionManager(database));
-                """.formatted(url) + sample("patterns.md", "INSERT INTO finished_work");
+                """.formatted(url) + sample("jobs.md", "INSERT INTO finished_work");
     }
 }

@@ -85,7 +85,7 @@ public final class FencedResource {
         if (shared) {
             throw new IllegalArgumentException("Resource " + Names.quoted(name) + " refuses a shared lease, whose token"
                     + " would fence out other valid readers. Take the lock exclusively to change the resource;"
-                    + " docs/shared-locks.md shows how to fence reads");
+                    + " docs/fencing.md#readers shows how to fence reads");
         }
     }
 

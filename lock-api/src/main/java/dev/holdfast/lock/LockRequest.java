@@ -79,7 +79,8 @@ public final class LockRequest {
      *
      * <p>For a {@linkplain LockClient#tryRun scheduled job}, lengthen {@link #holdAtLeast} by the same time, because the
      * retries can make an instance late. <b>If a restart erases the locks</b>, as on a default Redis, an instance that
-     * retries through it can repeat a job that another instance has just run.
+     * retries through it can repeat a job that another instance has just run. If an outage ends just as one instance gives
+     * up, its last request can hold the lock for a moment, and the others then skip the job.
      *
      * <p>A call that waits retries until its wait ends anyway. The acquire call throws {@link IllegalArgumentException}
      * if that wait is shorter than this time, or if the call requests several locks or one of several {@link #permits}.
@@ -107,7 +108,8 @@ public final class LockRequest {
 
     /**
      * Holds the lock for at most this long. The lease is not extended, and becomes {@link LeaseState#LOST} at its end
-     * unless it was released. It lasts even if the application keeps no reference to it.
+     * unless it was released. It lasts even if the application keeps no reference to it. If the lock is revoked, it
+     * stays busy for this client until the next check of the lease, for up to a third of this time.
      *
      * @throws IllegalArgumentException if the lease is not positive or exceeds {@link #MAX_LEASE}
      */
@@ -212,7 +214,17 @@ public final class LockRequest {
      *
      * <p>A new caller looks for a free permit. If it finds none, its client queues at the lock {@code NAME#queue}. A
      * client may reuse a permit for a time slice of at most 4.5 s before it gives way to other clients. A fencing token
-     * orders only the holders of one {@linkplain Lease#permit() permit}.
+     * orders only the holders of one {@linkplain Lease#permit() permit}. If the name has more than 1,014 bytes, the names
+     * with a suffix begin with {@code sha256:} and its hexadecimal hash instead.
+     *
+     * <ul>
+     *   <li>A caller can wait for one time slice, plus 10 to 20 round trips for each client ahead of it. Permits therefore
+     *       stay idle if dozens of clients wait, so use fewer clients with more callers each.
+     *   <li>The first waiting client can stall the queue for up to ten seconds if it dies or uses a smaller count, or
+     *       until the queue's lock is free if the provider has no inspection.
+     *   <li>A wait of less than ten round trips can miss a free permit. Waits below half a second try every permit, and
+     *       many of them can overload the servers.
+     * </ul>
      *
      * <p>The acquire call throws {@link IllegalArgumentException} if the request is also reentrant. Groups and
      * {@code Lock} views do not support permits.

@@ -314,7 +314,7 @@ class SharedLocksTest extends VirtualTimeTestBase {
                     List.of("the disk is slow", "shared locks need the function f"));
             assertThatThrownBy(() -> client.tryAcquire(READ))
                     .isInstanceOf(UnsupportedOperationException.class)
-                    .hasMessageContainingAll("shared locks need the function f", "docs/shared-locks.md")
+                    .hasMessageContainingAll("shared locks need the function f", "docs/concepts.md#read-write-locks")
                     .hasMessageNotContaining("disk");
             assertThatThrownBy(() -> join(client.acquireAsync(READ)))
                     .hasCauseInstanceOf(UnsupportedOperationException.class);

@@ -4,7 +4,7 @@ import dev.holdfast.lock.LockProviders
 import dev.holdfast.lock.LockRequest
 import kotlinx.coroutines.*
 
-/** Runs the coroutines of docs/reactor-and-kotlin.md on one thread, and prints what FrameworksIT checks. */
+/** Runs the coroutines of docs/frameworks.md on one thread, and prints what FrameworksIT checks. */
 fun main() = runBlocking {
     LockProviders.open("memory:").use { locks ->
         val request = LockRequest.of("sku:42").reentrant()

@@ -28,7 +28,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During an outage, {@link #lock} retries for half of {@code lockAtMostFor}, and for at most 15 s. Of the instances that
  * an outage has delayed by over 1 s, only the first starts the task, even without {@code lockAtLeastFor}. Neither applies
- * if a restart of the servers erases their locks.
+ * if a restart of the servers erases their locks, or on Redis Sentinel or a Cluster. A delayed start takes the lock
+ * {@code NAME:delayed} for up to 3 s. Instances that arrive further apart, as with a longer {@code operation-timeout},
+ * can repeat a task that has no {@code lockAtLeastFor}.
+ *
+ * <p>An extension's further lock is {@code NAME:extension-1} or {@code NAME:extension-2}. To free a crashed task's lock,
+ * revoke those too.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
     static final System.Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());

@@ -53,16 +53,28 @@ import java.lang.annotation.Target;
  * The server confirms the lease before each commit. After a loss, the transaction rolls back and the call throws {@link
  * LeaseLostException}. A loss after the last commit is only logged and counted.
  *
- * <p><b>Nested calls.</b> Nested annotated calls are reentrant. A synchronous method also shares its lock with its
- * thread's {@code reentrant()} requests and {@code asLock} views.
+ * <p>A transaction that the method suspends, as with {@code REQUIRES_NEW}, does not keep the lock. A transaction manager
+ * that is not a bean is checked only for a caller's transaction, before the listeners and the flush.
+ *
+ * <p><b>Nested calls.</b> Nested annotated calls are reentrant, and the durations of the outermost apply. A synchronous
+ * method also shares its lock with its thread's {@code reentrant()} requests and {@code asLock} views. Inside those, a
+ * {@link #fenced} method, or a writing method that returns a future, throws {@link IllegalStateException}. So does such a
+ * request or view beside an unfinished future or inside a reactive method. Blocking and reactive calls never reenter each
+ * other's locks.
+ *
+ * <p><b>Interrupts.</b> An interrupt during the wait throws {@link InterruptedException} if the method declares it, and
+ * otherwise {@link IllegalStateException} with the interrupt flag set.
  *
  * <p><b>Reactor and Kotlin.</b> A method that returns a {@code Mono} or {@code Flux} acquires the lock for each
  * subscription, and a suspending function for each call, without blocking a thread. The lock is held until the work
- * ends; see {@link #onCancel}. A lost lease cancels the work, which then fails with {@link LeaseLostException}.
+ * ends; see {@link #onCancel}. A lost lease cancels the work, which then fails with {@link LeaseLostException}. A nested
+ * call reenters through the Reactor context, even while other nested calls run. A subscriber's {@code onErrorContinue}
+ * does not apply inside the method, but around a caller's transaction it makes Spring ignore the check of the lease.
  *
  * <p><b>Several locks.</b> Several annotations on a method, direct or composed, acquire all their locks together. They
  * must agree on {@link #client}, {@link #fenced}, {@link #onCancel} and {@link #skipIfBusy}, and the shortest
- * {@link #waitUpTo} that is set applies. A composed annotation on a class is refused.
+ * {@link #waitUpTo} that is set applies. A composed annotation on a class is refused. A bean method's own annotation
+ * replaces one that it would inherit.
  *
  * <p>Durations are written as in URIs, such as {@code 500ms}, {@code 1m30s} or {@code PT5S}. All text attributes accept
  * {@code ${…}} placeholders.
@@ -98,6 +110,20 @@ public @interface DistributedLock {
      * CREATE TABLE IF NOT EXISTS holdfast_fence (
      *     lock_key VARCHAR(64) NOT NULL PRIMARY KEY, claim_id VARCHAR(100) NOT NULL);
      * </pre>
+     *
+     * <ul>
+     *   <li>A read-only transaction is not checked, although some drivers let it write. Neither is one that the method
+     *       begins with a manager that is not a bean.
+     *   <li>If the data source routes by tenant, create the table in each database, choose the route before the lock, and
+     *       set {@code holdfast.fence.initialize-schema=never}.
+     *   <li>If Hibernate selects a schema per tenant, give each tenant a view: {@code CREATE VIEW acme.holdfast_fence AS
+     *       SELECT * FROM public.holdfast_fence}.
+     *   <li>A claim that fails in a caller's transaction throws, even with {@link #skipIfBusy}, and that transaction cannot
+     *       commit. Size the pool above the number of callers that wait inside transactions.
+     *   <li>The claim fails if a read-only caller without a transaction already has a replica's connection. Give the caller
+     *       a transaction, and the method {@code REQUIRES_NEW}.
+     *   <li>Begin no read-write transaction in a callback during the commit. It can wait for a rival's statement, or fail.
+     * </ul>
      */
     boolean fenced() default false;
 
@@ -137,9 +163,10 @@ public @interface DistributedLock {
     boolean shared() default false;
 
     /**
-     * Whether a busy lock skips the method instead of throwing. A cron job then runs once per tick.
-     * The method must return void, an Optional, a Mono or a
-     * Flux, and the result is then empty. A suspending function must return Unit or a nullable type.
+     * Whether a busy lock skips the method instead of throwing. A cron job then runs once per tick. The method must return
+     * void, an Optional, a Mono or a Flux, and the result is then empty. A suspending function must return Unit or a nullable type. Skipped calls are
+     * logged at {@code INFO}. A job with {@link #permits} or {@link #shared} takes no marks for its ticks, and neither does
+     * one on {@code memory:}.
      */
     boolean skipIfBusy() default false;
 

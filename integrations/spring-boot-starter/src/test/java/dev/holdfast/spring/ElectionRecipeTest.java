@@ -17,7 +17,7 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** Runs the leader election of docs/spring-recipes.md. */
+/** Runs the leader election of docs/jobs.md. */
 class ElectionRecipeTest {
     private final MemoryServer server = MemoryServer.create();
 

@@ -53,7 +53,7 @@ class FencedSamplesIT {
     private static final List<String> SOURCES = List.of(
             "README.md",
             "docs/fencing.md",
-            "docs/reactor-and-kotlin.md",
+            "docs/spring-boot.md",
             "integrations/spring-boot-starter/src/main/java/dev/holdfast/spring/DistributedLock.java",
             "integrations/jdbc/src/main/java/dev/holdfast/lock/jdbc/JdbcTokenGuard.java",
             "integrations/jdbc/src/main/java/dev/holdfast/lock/jdbc/TransactionFence.java");

@@ -16,7 +16,7 @@ import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
 
-/** Runs the Reactor recipe of docs/reactor-and-kotlin.md. */
+/** Runs the Reactor recipe of docs/spring-boot.md. */
 class ReactorRecipeTest extends ReactiveFixture {
     private static final String X = "x";
 

@@ -10,13 +10,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class RecipePagesTest {
     @ParameterizedTest
-    @CsvSource({
-        "spring-recipes.md, HourlyReport.java",
-        "spring-recipes.md, OutboxLeader.java",
-        "reactor-and-kotlin.md, ReactorLocks.java",
-        "testing.md, CheckoutTest.java",
-        "testing.md, TestRedis.java"
-    })
+    @CsvSource({"jobs.md, OutboxLeader.java", "spring-boot.md, ReactorLocks.java", "testing.md, CheckoutTest.java"})
     void thePageShowsTheTestedSource(String page, String file) throws IOException {
         String source = Files.readString(Path.of("src/test/java/dev/holdfast/spring/recipes", file));
         assertThat(Files.readString(Path.of("../../docs", page))).contains("```java\n" + source + "```\n");

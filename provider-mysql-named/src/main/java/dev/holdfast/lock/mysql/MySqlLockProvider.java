@@ -26,8 +26,7 @@ import org.jspecify.annotations.Nullable;
  * <p>By default, a lock is a named lock, which ends with its connection. With {@code lease-table=true}, it is a row in a
  * table, which survives restarts and works on Galera. The two modes do not exclude each other.
  *
- * <p>{@code docs/backends/mysql.md} and {@code docs/backends/mysql-named-locks.md} describe the guarantees, options and
- * failure modes.
+ * <p>{@code docs/backends/mysql.md} describes the guarantees, options and failure modes.
  */
 public final class MySqlLockProvider implements LockProvider {
     private final @Nullable DataSource source;

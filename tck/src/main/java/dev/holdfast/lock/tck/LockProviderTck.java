@@ -74,7 +74,34 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * <p>The run ends with a verdict on mutual exclusion, node-loss tolerance and token monotonicity, and on safety under each condition. {@code
  * -Dholdfast.profile=safety} runs only the checks that this verdict depends on.
  *
- * <p>With {@code junit.jupiter.execution.parallel.enabled}, most checks on real time run in parallel.
+ * <p>Besides {@code quick}, {@code safety} and {@code full}, there is the profile {@code gate} for busy build machines. It
+ * has no random faults or repeated crashes, and its liveness limits are 5 s longer. The profiles {@code smoke} and {@code
+ * regression} divide its checks. These system properties tune a run:
+ *
+ * <ul>
+ *   <li>{@code holdfast.report.dir}: the report directory.
+ *   <li>{@code holdfast.tck.modes=shared}: runs only the checks with readers.
+ *   <li>{@code holdfast.tck.timeout}: a check's time limit in seconds, to which the idle, random fault and load durations
+ *       are added. The default is 3 or 10 minutes for most checks.
+ *   <li>{@code holdfast.nemesis}: the duration of the random faults, 15 s in {@code quick}; {@code 0} skips them. {@code
+ *       holdfast.seed} repeats their schedule.
+ *   <li>{@code holdfast.load}: the duration of the check for leaks, which on real time runs only in {@code full} by default.
+ *   <li>{@code holdfast.image.NAME}: the container image of the nodes named NAME.
+ *   <li>{@code holdfast.tck.published-ports=true}: reaches each node through 127.0.0.1 on Linux too.
+ * </ul>
+ *
+ * <p>Each check has its own thread, so a harness cannot pass state through a {@code ThreadLocal}. Checks spend most of
+ * their time waiting. With JUnit 6.1 or later, these settings run them concurrently:
+ *
+ * <pre>
+ * junit.jupiter.execution.parallel.enabled = true
+ * junit.jupiter.execution.parallel.config.executor-service = worker_thread_pool
+ * junit.jupiter.execution.parallel.config.strategy = fixed
+ * junit.jupiter.execution.parallel.config.fixed.parallelism = 4
+ * </pre>
+ *
+ * <p>A run stops early after three blocked checks, after one that may have left a server fault in place, or at SIGTERM. It
+ * still writes its report.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Execution(ExecutionMode.SAME_THREAD)

@@ -61,6 +61,9 @@ import org.springframework.jdbc.support.JdbcUtils;
  *       {@linkplain dev.holdfast.lock.LockClient#raiseTokensAbove raise the tokens}.
  * </ul>
  *
+ * <p>The guard does not notice a trigger that changes the new values. On MariaDB, it also misses an update that a trigger
+ * skips with SQLSTATE {@code 02TRG}, if the row already has the lease's token.
+ *
  * <p>Table and column names are written without quotes, and may be reserved words. Instances are thread-safe, unless
  * they were created for a single connection. Calls block as long as the database does.
  */
@@ -164,7 +167,7 @@ public final class JdbcTokenGuard {
         if (shared) {
             throw new IllegalArgumentException("Cannot claim or update a row of " + table + " with a shared lease:"
                     + " readers hold the lock together, so one reader's token would fence out the others. Acquire the"
-                    + " lock exclusively to write, or use the SQL for readers in docs/shared-locks.md");
+                    + " lock exclusively to write, or use the SQL for readers in docs/fencing.md#readers");
         }
     }
 

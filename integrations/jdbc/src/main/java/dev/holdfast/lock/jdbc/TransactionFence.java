@@ -55,6 +55,15 @@ import org.springframework.jdbc.UncategorizedSQLException;
  * order of claims in the database matters, and not the order of grants. On Galera, where no claim waits for a lock on
  * another node, the transaction writes the row, so that the cluster rejects either the commit or the claim.
  *
+ * <p>A row's {@code lock_key} is the hexadecimal SHA-256 hash of {@code NAMESPACE/NAME}, so clients of different lock
+ * servers that share a namespace reject each other. A crashed holder's row stays. Deleting a row is safe: at worst, a
+ * running call is rejected.
+ *
+ * <p>Multi-primary Group Replication is refused. The fence cannot protect a database whose servers all accept writes and
+ * replicate asynchronously, or one that only imitates MySQL or PostgreSQL, like TiDB. If the database finds an overlap
+ * first, the transaction fails with a deadlock or serialization failure. On PostgreSQL, a pool whose default is {@code
+ * SERIALIZABLE} can cause such failures between different locks too.
+ *
  * <p>Instances are not thread-safe. Failures of the database are thrown as {@link DataAccessException}.
  */
 public final class TransactionFence implements AutoCloseable {

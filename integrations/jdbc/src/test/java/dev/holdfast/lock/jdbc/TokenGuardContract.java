@@ -69,7 +69,7 @@ abstract class TokenGuardContract {
                     () -> guard.update(reader.token(), reader.id(), "42", "stock = 1"))) {
                 assertThatThrownBy(call)
                         .isInstanceOf(IllegalArgumentException.class)
-                        .hasMessageContainingAll("Inventory", "shared lease", "docs/shared-locks.md");
+                        .hasMessageContainingAll("Inventory", "shared lease", "docs/fencing.md#readers");
             }
         }
         assertThat(stock()).containsExactly(100, 100);

@@ -106,7 +106,7 @@ public final class LockedMethod {
                     method,
                     "shared = true needs shared locks, which " + open + " does not offer"
                             + (reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")")
-                            + "; see docs/shared-locks.md");
+                            + "; see docs/concepts.md#read-write-locks");
         }
     }
 

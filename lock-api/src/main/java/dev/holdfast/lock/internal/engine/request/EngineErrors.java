@@ -154,7 +154,7 @@ public final class EngineErrors {
                         .filter(observation -> observation.contains("shared locks"))
                         .map(observation -> " (" + observation + ")")
                         .collect(Collectors.joining())
-                + "; see docs/shared-locks.md");
+                + "; see docs/concepts.md#read-write-locks");
     }
 
     public static IllegalStateException clientClosed(EngineConfig config) {
