@@ -250,7 +250,7 @@ class RecipesTest {
 
     /** Returns the recipe, and one tick of a scheduler, which accepts no checked exception. */
     private static String scheduledJob() {
-        return sample("jobs.md", "hourly-report") + "((Runnable) job).run();";
+        return sample("jobs.md", "Runnable job") + "((Runnable) job).run();";
     }
 
     /** Creates a database with the recipe's table, and returns the recipe with the variables that it uses. */
