@@ -26,12 +26,12 @@ class JavadocIT {
     @Test
     void exportedMembersHaveJavadoc() throws Exception {
         List<Path> sources = new ArrayList<>();
-        try (Stream<Path> modules = Files.list(Markdown.ROOT)) {
+        Stream<Path> integrations =
+                Stream.of("integrations/jdbc", "integrations/micrometer").map(Markdown.ROOT::resolve);
+        try (Stream<Path> modules = Stream.concat(Files.list(Markdown.ROOT), integrations)) {
             for (Path module : modules.toList()) {
                 Path main = module.resolve("src/main/java");
-                if (Files.isDirectory(main)
-                        && !List.of("bench", "cli", "examples", "test-docker", "test-support")
-                                .contains(Markdown.name(module))) {
+                if (Files.isDirectory(main) && !List.of("cli", "examples").contains(Markdown.name(module))) {
                     try (Stream<Path> files = Files.walk(main)) {
                         files.filter(file -> file.toString().endsWith(".java") && !file.endsWith("module-info.java"))
                                 .forEach(sources::add);
