@@ -164,9 +164,9 @@ public @interface DistributedLock {
 
     /**
      * Whether a busy lock skips the method instead of throwing. A cron job then runs once per tick. The method must return
-     * void, an Optional, a Mono or a Flux, and the result is then empty. A suspending function must return Unit or a nullable type. Skipped calls are
-     * logged at {@code INFO}. A job with {@link #permits} or {@link #shared} takes no marks for its ticks, and neither does
-     * one on {@code memory:}.
+     * void, an Optional, a Mono or a Flux, and the result is then empty. A suspending function must return Unit or a
+     * nullable type. Skipped calls are logged at {@code INFO}. A job with {@link #permits} or {@link #shared} takes no
+     * marks for its ticks, and neither does one on {@code memory:}.
      */
     boolean skipIfBusy() default false;
 

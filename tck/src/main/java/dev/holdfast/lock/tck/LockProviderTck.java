@@ -86,6 +86,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  *   <li>{@code holdfast.nemesis}: the duration of the random faults, 15 s in {@code quick}; {@code 0} skips them. {@code
  *       holdfast.seed} repeats their schedule.
  *   <li>{@code holdfast.load}: the duration of the check for leaks, which on real time runs only in {@code full} by default.
+ *   <li>{@code holdfast.tck.servers}: the number of {@linkplain #harness() harnesses} for parallel checks.
  *   <li>{@code holdfast.image.NAME}: the container image of the nodes named NAME.
  *   <li>{@code holdfast.tck.published-ports=true}: reaches each node through 127.0.0.1 on Linux too.
  * </ul>

@@ -15,49 +15,39 @@ import java.util.function.Consumer;
  * and only {@link #release()} may block.
  */
 public interface LeaseSource {
-    /** See {@code Lease.name}. */
     String name();
 
-    /** See {@code Lease.id}. */
     String id();
 
-    /** See {@code Lease.findToken}. */
     OptionalLong token();
 
-    /** See {@code Lease.duration}. */
     Duration duration();
 
-    /** See {@code Lease.state}. */
     LeaseState state();
 
-    /** See {@code Lease.remaining}. */
     Duration remaining();
 
     /** Describes why the lease was lost, or returns the fallback if it was not. */
     String lossDetail(String fallback);
 
-    /** See {@code Lease.onLost}. */
     void onLost(Consumer<? super LeaseLoss> listener);
 
-    /** See {@code Lease.release}. */
     ReleaseOutcome release();
 
-    /** See {@code Lease.releaseAsync}. The default implementation blocks in {@link #release()}. */
+    /** The default implementation blocks in {@link #release()}. */
     default CompletableFuture<ReleaseOutcome> releaseAsync() {
         return CompletableFuture.completedFuture(release());
     }
 
-    /** See {@code Lease.reportLoss}. The default implementation only releases the lock. */
+    /** The default implementation only releases the lock. */
     default void reportLoss(String detail) {
         var unused = releaseAsync();
     }
 
-    /** See {@code Lease.isShared}. */
     default boolean isShared() {
         return false;
     }
 
-    /** See {@code Lease.permit}. */
     default OptionalInt permit() {
         return OptionalInt.empty();
     }

@@ -24,6 +24,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.lang.CompositeArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import com.tngtech.archunit.library.GeneralCodingRules;
@@ -160,19 +161,24 @@ public final class HoldfastRules {
                 .because("a lock library must not add dependencies to an application");
     }
 
-    /** Forbids dependencies on lock-api's internal packages from other modules, except on the two that the TCK needs. */
+    /** Forbids dependencies on lock-api's internal packages from other modules, except two for the TCK and the starter. */
     public static ArchRule internalsAreUnreachable() {
-        return noClasses()
+        String[] own = {API, API + ".spi..", API + ".memory", API + ".internal.."};
+        ArchRule unexported = noClasses()
                 .that()
-                .resideOutsideOfPackages(
-                        "dev.holdfast.lock",
-                        "dev.holdfast.lock.spi..",
-                        "dev.holdfast.lock.memory",
-                        "dev.holdfast.lock.internal..")
+                .resideOutsideOfPackages(own)
                 .should()
-                .dependOnClassesThat(resideInAPackage("dev.holdfast.lock.internal..")
-                        .and(resideOutsideOfPackages(API + ".internal.hooks", API + ".internal.memory")))
-                .because("internal classes may change at any time");
+                .dependOnClassesThat(resideInAPackage(API + ".internal..")
+                        .and(resideOutsideOfPackages(API + ".internal.hooks", API + ".internal.memory")));
+        ArchRule exported = noClasses()
+                .that()
+                .resideOutsideOfPackages(own)
+                .and()
+                .resideOutsideOfPackages(API + ".tck..", "dev.holdfast.spring..")
+                .should()
+                .dependOnClassesThat(resideInAPackage(API + ".internal.."))
+                .allowEmptyShould(true);
+        return CompositeArchRule.of(unexported).and(exported).because("internal classes may change at any time");
     }
 
     /** Forbids public classes that are open to extension, except lock-api's base class and its internal packages. */
