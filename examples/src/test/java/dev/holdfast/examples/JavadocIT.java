@@ -28,8 +28,8 @@ class JavadocIT {
         List<Path> sources = new ArrayList<>();
         Stream<Path> integrations =
                 Stream.of("integrations/jdbc", "integrations/micrometer").map(Markdown.ROOT::resolve);
-        try (Stream<Path> modules = Stream.concat(Files.list(Markdown.ROOT), integrations)) {
-            for (Path module : modules.toList()) {
+        try (Stream<Path> topLevel = Files.list(Markdown.ROOT)) {
+            for (Path module : Stream.concat(topLevel, integrations).toList()) {
                 Path main = module.resolve("src/main/java");
                 if (Files.isDirectory(main) && !List.of("cli", "examples").contains(Markdown.name(module))) {
                     try (Stream<Path> files = Files.walk(main)) {
