@@ -1,8 +1,11 @@
 package dev.holdfast.lock.mysql.internal.named;
 
+import dev.holdfast.lock.mysql.internal.server.MySqlDialect;
 import dev.holdfast.lock.spi.BackendException;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * Sends a statement each second in every session that holds a lock. The server frees named locks as soon as their
@@ -43,12 +46,19 @@ final class SessionWatch {
                             session,
                             "a check of the session",
                             context.time().nanoTime() + INTERVAL,
-                            same -> same.test("TRUE"));
+                            SessionWatch::requireSameSession);
         } catch (BackendException e) {
             // If the session has failed, its holders have been told. A slow one is left to their renewals.
             context.pool().closeIfFailed(session);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** A driver that reconnects by itself, or a proxy, would let any other statement succeed in a new session. */
+    private static boolean requireSameSession(MySqlSession session) throws SQLException {
+        MySqlDialect.checkGuard(
+                Objects.requireNonNull(session.queryLong(session.dialect().checkSession(session.key()))));
+        return true;
     }
 }

@@ -190,6 +190,11 @@ public enum MySqlDialect {
         return query.toString();
     }
 
+    /** Returns a query whose result {@link #checkGuard} refuses if it ran in another session. */
+    public String checkSession(long identity) {
+        return "SELECT IF(" + isSession(identity) + ",1," + WRONG_SESSION + ")";
+    }
+
     private String guarded(long identity, String expression) {
         return "IF(" + isSession(identity) + ",IF(" + readOnly + "," + NOT_WRITABLE + "," + expression + "),"
                 + WRONG_SESSION + ")";

@@ -12,9 +12,12 @@ import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.testing.Wait;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests proxies and drivers that silently move a connection to another server session. */
 class MySqlSessionSwitchIT {
@@ -36,12 +39,13 @@ class MySqlSessionSwitchIT {
         Wait.until("the lock is free", () -> server.isFree("mixed"));
     }
 
-    /** the proxy switches sessions while a lock is held. */
-    @Test
-    void leaseIsLostWhenItsSessionIsSwitched() throws Exception {
+    /** the proxy switches sessions while a lock is held. The long lease leaves the discovery to the session's watch. */
+    @ParameterizedTest
+    @ValueSource(strings = {"PT3S", "PT10M"})
+    void leaseIsLostWhenItsSessionIsSwitched(Duration lease) throws Exception {
         Multiplexer proxy = new Multiplexer(server.dataSource(), 1000);
         try (LockClient a = open(proxy.source())) {
-            Lease held = a.acquire(request("moved"));
+            Lease held = a.acquire(request("moved").lease(lease));
             CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
             held.onLost(loss::complete);
             proxy.unpin();
