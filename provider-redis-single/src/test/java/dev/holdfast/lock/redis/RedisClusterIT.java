@@ -321,7 +321,11 @@ class RedisClusterIT extends ReplicatedRedisChecks<RedisCluster> {
     @Test
     void aWaitOutlastsAClusterThatOnlyAllowsReads() throws Exception {
         RedisProcess primary = primaryOfX();
-        String otherSlot = Integer.toString(slotOfX() + 1);
+        // Other tests migrate the slot of x. Another primary's slot would be assigned again by its next heartbeat.
+        String otherSlot = Integer.toString(IntStream.of(1, 8191, 16383)
+                .filter(slot -> deployment.ownerOf(slot) == primary)
+                .findFirst()
+                .orElseThrow());
         List<InetSocketAddress> seeds = List.of(primary.address());
         try (ApplicationClient lettuce = ApplicationClient.create("Lettuce", RedisTopology.CLUSTER, seeds);
                 ApplicationClient redisson = ApplicationClient.create("Redisson", RedisTopology.CLUSTER, seeds);
