@@ -34,7 +34,8 @@ class SlowServerIT {
     void leaseSurvivesReplicationLag(String scheme) throws Exception {
         List<LaggingProxy> proxies = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
-            String uri = servers.uri();
+            // The proxy must read the requests, which MySQL encrypts by default.
+            String uri = servers.uri() + (scheme.startsWith("mysql") ? "&tls=false" : "");
             for (Node node : servers.nodes()) {
                 // The lease table's renewals contain only a hash of the name.
                 LaggingProxy proxy =
@@ -78,7 +79,7 @@ class SlowServerIT {
         lease.ensureHeld();
     }
 
-    /** The remedies of the pages in docs/backends, where every response is slow. */
+    /** The remedies of docs/configuration.md, where every response is slow. */
     @ParameterizedTest
     @Execution(ExecutionMode.CONCURRENT)
     @CsvSource({"redlock, &node-timeout=500ms&", "zookeeper, ?"})
