@@ -11,6 +11,13 @@
 
 local MAX_VALUE_BYTES = 4096
 
+-- Returns whether a held lock's value begins with an owner ID, which has 22 random characters before its first dot, or
+-- with a group of readers. Another tool's value must get no queue, because that tool compares it to renew and to release.
+local function isHoldfastValue(value)
+  local random = string.match(value, '^([%w_%-]+)%.[%w_.%-]+:%d')
+  return (random and #random == 22) or string.find(value, '^shared%.%d+:%d')
+end
+
 -- Adds the client to the queue, or updates its entry, which ends with the suffix. Returns whether it is queued.
 local function enqueue(value, suffix)
   local client, reservation = ARGV[6], ARGV[7]
@@ -51,8 +58,7 @@ local function take(value, suffix, store)
   elseif isHeldBy(value, owner) then
     return grantAgain(value, owner .. ':', lease)
   elseif value then
-    local isLock = string.find(value, '^[%w_.%-]+:%d+')
-    if client ~= '' and isLock and not enqueue(value, suffix) then
+    if client ~= '' and isHoldfastValue(value) and not enqueue(value, suffix) then
       -- The client polls.
       return math.min(redis.call('PTTL', KEYS[1]), 100)
     end

@@ -34,6 +34,8 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.params.SetParams;
 
@@ -265,12 +267,24 @@ class RedisQueueIT {
         }
     }
 
-    @Test
-    void aForeignValueIsNotModified() throws Exception {
+    /** Another tool's lock compares the whole value when it renews or releases. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "not a lock value",
+                "host:123",
+                "web.example.com:123",
+                "192.0.2.1:8080",
+                "shared.example.com:123",
+                "8743c9c0-0795-4907-87fd-6c719a6b4586:1"
+            })
+    void aWaiterDoesNotModifyAForeignValue(String value) throws Exception {
         try (Jedis admin = server.admin()) {
-            admin.set(KEY, "not a lock value");
-            busy(holder);
-            assertThat(admin.get(KEY)).isEqualTo("not a lock value");
+            admin.set(KEY, value);
+            Waiter waiter = new Waiter();
+            assertThat(admin.get(KEY)).isEqualTo(value);
+            admin.del(KEY);
+            release(granted(waiter.backend));
         }
     }
 

@@ -30,6 +30,8 @@ import redis.clients.jedis.util.SafeEncoder;
 /** Pins the released keys, values and channels with literals. Clients of different versions depend on all of them. */
 class RedisStoredLayoutIT {
     /** Above any clock reading, so that the next tokens are known. */
+    private static final String STORED_OWNER = "q3Zx-0Lk_7TbV1mYc9HsAg.7";
+
     private static final String COUNTER = "9000000000000000";
 
     private final TestServer server = TestServer.shared();
@@ -102,16 +104,16 @@ class RedisStoredLayoutIT {
 
     @Test
     void readsAStoredLockAndQueuesBehindIt() throws Exception {
-        admin.set("holdfast:lock:x", "old.7:41", SetParams.setParams().px(60_000));
+        admin.set("holdfast:lock:x", STORED_OWNER + ":41", SetParams.setParams().px(60_000));
         LockBackend backend = open("");
         AtomicInteger signals = new AtomicInteger();
         ((ReleaseSignals) backend).subscribe("x", signals::incrementAndGet, deadline());
         assertThat(backend.acquire(attempt("x", "client.1"), deadline())).isInstanceOf(AcquireResult.Busy.class);
-        assertThat(admin.get("holdfast:lock:x")).matches("old\\.7:41,[\\w-]{12}");
-        String client = admin.get("holdfast:lock:x").substring("old.7:41,".length());
+        assertThat(admin.get("holdfast:lock:x")).matches("\\Q" + STORED_OWNER + "\\E:41,[\\w-]{12}");
+        String client = admin.get("holdfast:lock:x").substring((STORED_OWNER + ":41,").length());
 
         LockStatus status = ((Inspection) backend).inspect("x", deadline());
-        assertThat(status.holder().orElseThrow().id()).isEqualTo("old.7");
+        assertThat(status.holder().orElseThrow().id()).isEqualTo(STORED_OWNER);
         assertThat(status.holder().orElseThrow().token()).hasValue(41);
         assertThat(status.waiters()).contains(List.of(client));
 
@@ -140,7 +142,7 @@ class RedisStoredLayoutIT {
     @Test
     void aWaiterWithAStoredRequestKeepsItsPositionAndIsWoken() throws Exception {
         LockBackend backend = open("");
-        Hold hold = acquire(backend, "x", "client.1");
+        Hold hold = acquire(backend, "x", STORED_OWNER);
         String now = admin.time().get(0) + "000";
         String queue = ",old,+60000,!7;" + now + ";0123abcd;time;;old.1;30000";
         admin.append("holdfast:lock:x", ",gone,!3;" + now + ";;;;gone.1;30000" + queue);
@@ -167,7 +169,7 @@ class RedisStoredLayoutIT {
     @ParameterizedTest
     @ValueSource(strings = {"0", "1", "7 1800000000000000"})
     void everyMessageWakesTheWaiterAndGrantsNothing(String message) throws Exception {
-        admin.set("holdfast:lock:x", "old.7:41", SetParams.setParams().px(60_000));
+        admin.set("holdfast:lock:x", STORED_OWNER + ":41", SetParams.setParams().px(60_000));
         LockBackend backend = open("");
         AtomicInteger signals = new AtomicInteger();
         ((ReleaseSignals) backend).subscribe("x", signals::incrementAndGet, deadline());

@@ -12,7 +12,12 @@ public record TestAttempt(String name, String id, Duration lease) implements Acq
     }
 
     public static TestAttempt of(String name, Duration lease) {
-        return new TestAttempt(name, UUID.randomUUID().toString(), lease);
+        return new TestAttempt(name, newOwnerId(), lease);
+    }
+
+    /** Returns an ID of the form that a client generates: 22 random characters, a dot and a serial number. */
+    private static String newOwnerId() {
+        return UUID.randomUUID().toString().substring(14) + ".1";
     }
 
     @Override
