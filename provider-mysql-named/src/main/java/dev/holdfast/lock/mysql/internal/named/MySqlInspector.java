@@ -119,6 +119,7 @@ final class MySqlInspector implements Inspection {
      */
     @Override
     public boolean revoke(String name, String holder, long deadline) throws BackendException, InterruptedException {
+        requireConnectionId(holder);
         String namedLock = names.namedLock(name);
         Request<Boolean> revocation = session -> {
             Optional<Owner> owner = ownerIfMatches(session, name, holder);
@@ -134,6 +135,14 @@ final class MySqlInspector implements Inspection {
         return own != null
                 ? context.runner().runInSession(own, "a revocation", deadline, revocation)
                 : inAnySession("a revocation", deadline, revocation);
+    }
+
+    /** The server never sees a lease's ID, so the result "not held" could be wrong for one. */
+    private static void requireConnectionId(String holder) {
+        if (!holder.startsWith(CONNECTION)) {
+            throw new IllegalArgumentException("Cannot revoke a lock by this ID: MySQL's named locks identify a holder"
+                    + " by its connection, not by Lease.id(); pass the holder's ID from inspect");
+        }
     }
 
     /** Returns the session of this client that holds the named lock, if the owner ID names its connection. */
@@ -162,6 +171,7 @@ final class MySqlInspector implements Inspection {
     @Override
     public List<String> locksRevokedWith(String name, String holder, long deadline)
             throws BackendException, InterruptedException {
+        requireConnectionId(holder);
         TimeSource time = context.time();
         long now = time.nanoTime();
         long waitUntil = now + Math.min(3 * NamePublisher.DELAY, (deadline - now) / 2);

@@ -3,6 +3,7 @@ package dev.holdfast.lock.mysql.internal.named;
 import static dev.holdfast.lock.mysql.Clients.open;
 import static dev.holdfast.lock.mysql.Clients.request;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
@@ -125,6 +126,21 @@ class MySqlInspectionIT {
             assertThat(operator.revoke("reused", ownerId(operator, "reused"))).isTrue();
             Wait.until("the lock is free", () -> server.isFree("reused"));
             assertThat(lease.release()).isEqualTo(ReleaseOutcome.NOT_HELD);
+        }
+    }
+
+    @Test
+    void leaseIdIsRefused() throws Exception {
+        try (LockClient holder = open();
+                LockClient operator = open()) {
+            Lease held = holder.acquire(request("lease-id"));
+            for (LockClient client : List.of(holder, operator)) {
+                assertThatIllegalArgumentException()
+                        .isThrownBy(() -> client.revoke("lease-id", held.id()))
+                        .withMessageContainingAll("Lease.id()", "inspect");
+                assertThatIllegalArgumentException().isThrownBy(() -> client.locksRevokedWith("lease-id", held.id()));
+            }
+            assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
         }
     }
 
