@@ -14,8 +14,9 @@ local MAX_VALUE_BYTES = 4096
 -- Returns whether a held lock's value begins with an owner ID, which has 22 random characters before its first dot, or
 -- with a group of readers. Another tool's value must get no queue, because that tool compares it to renew and to release.
 local function isHoldfastValue(value)
-  local random = string.match(value, '^([%w_%-]+)%.[%w_.%-]+:%d')
-  return (random and #random == 22) or string.find(value, '^shared%.%d+:%d')
+  local holder = string.match(value, '^[^,]*')
+  local random = string.match(holder, '^([%w_%-]+)%.[%w_.%-]+:%d+$')
+  return (random and #random == 22) or string.find(holder, '^shared%.%d+:%d+$')
 end
 
 -- Adds the client to the queue, or updates its entry, which ends with the suffix. Returns whether it is queued.

@@ -103,7 +103,7 @@ class RedisFairIT {
     @Test
     void theOrderOutlastsAnExpiredLease() throws Exception {
         LockClient late = fair();
-        admin.set(LOCK, "crashed.1:1");
+        admin.set(LOCK, TestAttempt.of("x").id() + ":1");
         for (String label : List.of("a", "b", "c")) {
             startWaiter(label, fair());
         }
@@ -193,7 +193,8 @@ class RedisFairIT {
             LockBackend backend =
                     new RedisLockProvider().open(LockOptions.parse(link.uri() + "?fair=true&pool-size=1"), Wait.TIME);
             backends.add(backend);
-            admin.set(LOCK, "holder.1:1", SetParams.setParams().px(60_000));
+            admin.set(
+                    LOCK, TestAttempt.of("x").id() + ":1", SetParams.setParams().px(60_000));
             TestAttempt attempt = TestAttempt.of("x");
             AcquireResult.Place place = ((AcquireResult.Queued) backend.acquire(attempt, Wait.inMillis(2000))).place();
             // This wait subscribes, after which polls are a second apart.

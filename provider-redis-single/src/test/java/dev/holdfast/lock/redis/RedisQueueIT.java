@@ -276,6 +276,7 @@ class RedisQueueIT {
                 "web.example.com:123",
                 "192.0.2.1:8080",
                 "shared.example.com:123",
+                "order-7d9f8b6c5d-x2k4p.default.svc:123:thread-1",
                 "8743c9c0-0795-4907-87fd-6c719a6b4586:1"
             })
     void aWaiterDoesNotModifyAForeignValue(String value) throws Exception {
@@ -285,6 +286,20 @@ class RedisQueueIT {
             assertThat(admin.get(KEY)).isEqualTo(value);
             admin.del(KEY);
             release(granted(waiter.backend));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"8743c9c0-0795-4907-87fd-6c719a6b4586", "host:123", "web.example.com:123"})
+    void aForeignLockIsRevokedByTheIdThatInspectReports(String value) throws Exception {
+        try (Jedis admin = server.admin()) {
+            admin.set(KEY, value);
+            Inspection operator = (Inspection) holder;
+            LockStatus status = operator.inspect("x", Wait.inMillis(2000));
+            String id = status.holder().orElseThrow().id();
+            assertThat(operator.revoke("x", id + "0", Wait.inMillis(2000))).isFalse();
+            assertThat(operator.revoke("x", id, Wait.inMillis(2000))).isTrue();
+            assertThat(admin.exists(KEY)).isFalse();
         }
     }
 

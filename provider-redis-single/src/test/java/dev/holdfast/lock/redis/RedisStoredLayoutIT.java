@@ -29,9 +29,8 @@ import redis.clients.jedis.util.SafeEncoder;
 
 /** Pins the released keys, values and channels with literals. Clients of different versions depend on all of them. */
 class RedisStoredLayoutIT {
-    /** Above any clock reading, so that the next tokens are known. */
     private static final String STORED_OWNER = "q3Zx-0Lk_7TbV1mYc9HsAg.7";
-
+    /** Above any clock reading, so that the next tokens are known. */
     private static final String COUNTER = "9000000000000000";
 
     private final TestServer server = TestServer.shared();
