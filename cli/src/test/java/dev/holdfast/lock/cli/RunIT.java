@@ -399,7 +399,7 @@ class RunIT {
             assertThat(unconfirmed.out()).contains("Type yes: nothing was released");
             ChildJvm.Result other = inThisJvm("release", "--holder=" + id + "x", "--name", "stuck", uri());
             assertThat(other.exit()).isEqualTo(1);
-            assertThat(other.out()).contains("another owner holds the lock");
+            assertThat(other.out()).contains("no holder of the lock has this ID");
             assertThat(holder.isAlive()).isTrue();
             assertThat(inThisJvm("release", "--yes", "--name", "stuck", uri()).out())
                     .contains("released");
