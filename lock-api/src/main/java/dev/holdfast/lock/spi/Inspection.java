@@ -38,8 +38,8 @@ public interface Inspection {
      *
      * @param holder the {@linkplain LockStatus.Holder#id owner ID} of the holder
      * @return true if this call freed the lock, false if the given holder did not have it
-     * @throws IllegalArgumentException if the backend reports IDs of its own, and this ID does not have their form
-     * @throws BackendException with kind UNCLEAR if the lock may have been freed
+     * @throws BackendException with kind UNCLEAR if the lock may have been freed, or with kind REFUSED for a lease's ID
+     *     if the backend reports IDs of its own instead
      */
     boolean revoke(String name, String holder, long deadline) throws BackendException, InterruptedException;
 

@@ -138,10 +138,13 @@ final class MySqlInspector implements Inspection {
     }
 
     /** The server never sees a lease's ID, so the result "not held" could be wrong for one. */
-    private static void requireConnectionId(String holder) {
+    private static void requireConnectionId(String holder) throws BackendException {
         if (!holder.startsWith(CONNECTION)) {
-            throw new IllegalArgumentException("Cannot revoke a lock by this ID: MySQL's named locks identify a holder"
-                    + " by its connection, not by Lease.id(); pass the holder's ID from inspect");
+            throw new BackendException(
+                    BackendException.Kind.REFUSED,
+                    "MySQL's named locks identify a holder only by its connection; to revoke by Lease.id(), follow"
+                            + " \"From named locks to the lease table\" in docs/migration.md",
+                    null);
         }
     }
 
@@ -171,7 +174,6 @@ final class MySqlInspector implements Inspection {
     @Override
     public List<String> locksRevokedWith(String name, String holder, long deadline)
             throws BackendException, InterruptedException {
-        requireConnectionId(holder);
         TimeSource time = context.time();
         long now = time.nanoTime();
         long waitUntil = now + Math.min(3 * NamePublisher.DELAY, (deadline - now) / 2);

@@ -3,12 +3,12 @@ package dev.holdfast.lock.mysql.internal.named;
 import static dev.holdfast.lock.mysql.Clients.open;
 import static dev.holdfast.lock.mysql.Clients.request;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.Clients;
@@ -135,10 +135,9 @@ class MySqlInspectionIT {
                 LockClient operator = open()) {
             Lease held = holder.acquire(request("lease-id"));
             for (LockClient client : List.of(holder, operator)) {
-                assertThatIllegalArgumentException()
-                        .isThrownBy(() -> client.revoke("lease-id", held.id()))
-                        .withMessageContainingAll("Lease.id()", "inspect");
-                assertThatIllegalArgumentException().isThrownBy(() -> client.locksRevokedWith("lease-id", held.id()));
+                assertThatThrownBy(() -> client.revoke("lease-id", held.id()))
+                        .isInstanceOf(LockRefusedException.class)
+                        .hasMessageContainingAll("lease-id", "Lease.id()", "lease table");
             }
             assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
         }
