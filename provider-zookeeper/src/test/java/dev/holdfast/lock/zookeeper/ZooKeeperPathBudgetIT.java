@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Timeout;
 /** Tests the limit on the total length of a session's znode paths (ZOOKEEPER-4306). */
 @Timeout(120)
 class ZooKeeperPathBudgetIT extends SingleServerFixture {
-    /** With names of 200 characters and UUIDs as owner IDs, a znode costs 268 bytes: 22 fit into 1.5 * 4096. */
-    private static final int CAPACITY = 22;
+    /** With a name of 200 characters and an owner ID of 24, a znode costs 256 bytes: 24 fit into 1.5 * 4096. */
+    private static final int CAPACITY = 24;
 
     private static String longName() {
         String name = name();
