@@ -20,6 +20,7 @@ import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -34,6 +35,7 @@ import org.testcontainers.images.builder.Transferable;
 /** Runs an etcd cluster in containers: one member, or several on a private network. */
 final class TestCluster implements AutoCloseable {
     private static final Ready HEALTHY = Ready.answering("GET /health HTTP/1.0\r\n\r\n", "HTTP/1.0 200");
+    private static final Duration ADMIN_TIMEOUT = Duration.ofSeconds(10);
     private static @Nullable TestCluster one;
 
     private final List<Node> nodes;
@@ -120,11 +122,12 @@ final class TestCluster implements AutoCloseable {
     }
 
     static ClientBuilder clientBuilder(List<Node> nodes) {
-        return Client.builder()
-                .target("ip:///"
-                        + nodes.stream()
-                                .map(node -> LockOptions.show(node.published()))
-                                .collect(Collectors.joining(",")));
+        return Client.builder().target(target(nodes));
+    }
+
+    private static String target(List<Node> nodes) {
+        return "ip:///"
+                + nodes.stream().map(node -> LockOptions.show(node.published())).collect(Collectors.joining(","));
     }
 
     /**
@@ -149,8 +152,25 @@ final class TestCluster implements AutoCloseable {
 
     /** Sends a request with a temporary client. */
     <T> T admin(AdminRequest<T> request) {
-        try (Client client = client(nodes)) {
-            return request.send(client).get(10, TimeUnit.SECONDS);
+        return send(clientBuilder(nodes), request);
+    }
+
+    /**
+     * Like {@link #admin}, for the TCK's hooks. gRPC's shared threads would last for as long as any client is open, and
+     * the TCK would report them as that client's leak.
+     */
+    private <T> T adminOnOwnThread(AdminRequest<T> request) {
+        MemberChannel channel = new MemberChannel(target(nodes), null, Wait.TIME, ADMIN_TIMEOUT.toNanos());
+        try {
+            return send(clientBuilder(nodes).interceptor(channel), request);
+        } finally {
+            channel.close();
+        }
+    }
+
+    private static <T> T send(ClientBuilder builder, AdminRequest<T> request) {
+        try (Client client = builder.build()) {
+            return request.send(client).get(ADMIN_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (Exception e) {
             throw new IllegalStateException(e);
         }
@@ -198,7 +218,7 @@ final class TestCluster implements AutoCloseable {
 
     /** Returns the number of keys in the cluster. */
     long keys() {
-        return admin(client -> client.getKVClient()
+        return adminOnOwnThread(client -> client.getKVClient()
                         .get(
                                 bytes("\0"),
                                 GetOption.builder()
@@ -219,7 +239,7 @@ final class TestCluster implements AutoCloseable {
         GetOption range = GetOption.builder()
                 .withRange(bytes("holdfast/lock/" + name + "0\n"))
                 .build();
-        admin(client -> client.getKVClient()
+        adminOnOwnThread(client -> client.getKVClient()
                 .get(bytes("holdfast/lock/" + name + "/"), range)
                 .thenCompose(found -> {
                     long token = found.getKvs().stream()
