@@ -24,6 +24,7 @@ final class ContenderQueue {
 
     private final RequestRunner requests;
     private final LeasePool leasePool;
+    private final GrantThrottle throttle;
     private final LockDelay lockDelay;
     private final EtcdProbe probe;
     private final EtcdRenewer renewer;
@@ -44,6 +45,7 @@ final class ContenderQueue {
             TimeSource time) {
         this.requests = requests;
         this.leasePool = leasePool;
+        this.throttle = new GrantThrottle(time, requests.operationTimeout());
         this.lockDelay = lockDelay;
         this.probe = probe;
         this.renewer = renewer;
@@ -138,7 +140,11 @@ final class ContenderQueue {
     private LeasePool.Granted<Boolean> grantLease(
             LockKeys lock, AcquireAttempt attempt, boolean readFirst, long deadline)
             throws BackendException, InterruptedException {
-        return leasePool.grant(attempt.lease(), deadline, connection -> prepare(connection, lock, attempt, readFirst));
+        return throttle.send(
+                deadline,
+                () -> blockerToken(lock, attempt, deadline),
+                () -> leasePool.grant(
+                        attempt.lease(), deadline, connection -> prepare(connection, lock, attempt, readFirst)));
     }
 
     /** Gets the marker's lease ready and, if {@code readFirst} is set, reads in parallel whether the lock is busy. */

@@ -50,6 +50,21 @@ class EtcdRetryIT extends SingleMemberFixture {
     }
 
     @Test
+    void clusterThatLeftALeaseGrantUnconfirmedGetsOnlyReadsUntilItResponds() throws Exception {
+        LinkRoute route = clients.route(server.nodes());
+        LockBackend backend = clients.backend(new EtcdLockProvider(), Clients.options(route));
+        TestAttempt attempt = TestAttempt.of("retry-throttled");
+        route.hold();
+        assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(2000))).hasMessageContaining("a lease grant");
+        assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(100)))
+                .hasMessageContaining("a read of the queue");
+        route.mend();
+
+        var granted = (AcquireResult.Granted) backend.acquire(attempt, Wait.inMillis(20_000));
+        granted.hold().release(Wait.inMillis(5000));
+    }
+
+    @Test
     @Tag("full")
     void slowMarkerLeaseIsGrantedOnlyOnce() throws Exception {
         AtomicInteger grants = new AtomicInteger();
