@@ -369,8 +369,10 @@ public interface RenewalChecks {
                 Lease other = next.get(held.name());
                 if (other == null) {
                     if (!held.isHeld()) {
-                        // After a stall, the server may have applied a renewal whose response came too late for A.
-                        throw Violation.timeout("A lost the lock, but B did not get it despite polling: %s", held);
+                        // The server may have applied a renewal whose response came too late for A. That lease can
+                        // outlast B's polling.
+                        b.assertReleases(
+                                b.assertAcquiresWithin(ctx.serverExpiry(), ctx.request(held.name()), "A has lost it"));
                     }
                 } else {
                     assertNotTakenAway(ctx, other, "B lost its lease when A's renewals came late");
