@@ -16,7 +16,7 @@
  * <ul>
  *   <li>Keys: {@code EtcdNames}, {@code LockKeys}, {@code Contender}, {@code ContenderRegistry}.
  *   <li>Waiting: {@code EtcdQueueEntry}, {@code Predecessors}, {@code DeleteWatcher}, {@code UnqueuedWaiter}.
- *   <li>Holding: {@code EtcdHold}, {@code EtcdRenewer}, {@code LeasePool}.
+ *   <li>Holding: {@code EtcdHold}, {@code EtcdRenewer}, {@code LeasePool}, {@code GrantThrottle}.
  *   <li>Lock delay: {@code LockDelay}, {@code DelayMarker}, {@code MarkerLeaseCache}.
  *   <li>Requests: {@code RequestRunner} repeats a slow request at the next member of a {@code MemberSelector}, and
  *       {@code TransactionBatcher} merges concurrent reads and releases.

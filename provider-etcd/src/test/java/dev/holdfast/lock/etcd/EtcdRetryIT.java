@@ -12,12 +12,15 @@ import dev.holdfast.lock.spi.Hold;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.tck.nodes.LinkRoute;
+import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.TestAttempt;
 import dev.holdfast.lock.testing.Wait;
 import io.etcd.jetcd.Client;
 import io.grpc.Status;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -50,18 +53,33 @@ class EtcdRetryIT extends SingleMemberFixture {
     }
 
     @Test
-    void clusterThatLeftALeaseGrantUnconfirmedGetsOnlyReadsUntilItResponds() throws Exception {
+    void stalledClusterGetsNoConcurrentLeaseGrantsAfterAnUnconfirmedOne() throws Exception {
         LinkRoute route = clients.route(server.nodes());
-        LockBackend backend = clients.backend(new EtcdLockProvider(), Clients.options(route));
-        TestAttempt attempt = TestAttempt.of("retry-throttled");
-        route.hold();
-        assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(2000))).hasMessageContaining("a lease grant");
-        assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(100)))
-                .hasMessageContaining("a read of the queue");
-        route.mend();
+        Set<Long> requestedTtls = ConcurrentHashMap.newKeySet();
+        try (Client routed = Client.builder()
+                        .target(MemberSelector.target(
+                                LockOptions.show(Clients.options(route).hosts(0).get(0))))
+                        .build();
+                Client jetcd = server.sharedClient()) {
+            LockBackend backend = openWithLeaseMethod(
+                    Proxies.withService(jetcd, "getKVClient", routed.getKVClient()), "grant", ttl -> {
+                        requestedTtls.add((Long) ttl[0]);
+                        return routed.getLeaseClient().grant((Long) ttl[0]);
+                    });
+            route.hold();
+            TestAttempt first = TestAttempt.of("retry-unconfirmed", Duration.ofSeconds(30));
+            assertThatThrownBy(() -> backend.acquire(first, Wait.inMillis(100))).isInstanceOf(BackendException.class);
+            TestAttempt second = TestAttempt.of("retry-alone", Duration.ofSeconds(40));
+            var alone = Background.start(() -> backend.acquire(second, Wait.inMillis(20_000)));
+            Wait.until("the second caller has sent its grant", () -> requestedTtls.contains(40L));
 
-        var granted = (AcquireResult.Granted) backend.acquire(attempt, Wait.inMillis(20_000));
-        granted.hold().release(Wait.inMillis(5000));
+            TestAttempt third = TestAttempt.of("retry-throttled", Duration.ofSeconds(50));
+            assertThatThrownBy(() -> backend.acquire(third, Wait.inMillis(100))).isInstanceOf(BackendException.class);
+
+            assertThat(requestedTtls).doesNotContain(50L);
+            route.mend();
+            Clients.release(((AcquireResult.Granted) alone.get()).hold());
+        }
     }
 
     @Test

@@ -18,12 +18,21 @@ class GrantThrottleTest {
     private final GrantThrottle throttle = new GrantThrottle(time, nanos(TIMEOUT));
 
     @Test
-    void slowClusterGetsNoGrantAfterOneHasTimedOut() throws Exception {
+    void slowClusterGetsOnlyReadsAfterAnUnconfirmedGrant() throws Exception {
         time.run(() -> {
-            assertThat(acquire(TIMEOUT, NEVER)).containsExactly("grant", "UNCLEAR");
-            assertThat(acquire(TIMEOUT, NEVER)).containsExactly("read", "UNCLEAR");
-            assertThat(acquire(TIMEOUT, 700)).containsExactly("read", "UNAVAILABLE");
-            assertThat(acquire(200, 100)).containsExactly("read", "UNAVAILABLE");
+            assertThat(acquireInCrowd(300, NEVER)).containsExactly("grant", "failed");
+            assertThat(acquireInCrowd(TIMEOUT, NEVER)).containsExactly("read", "failed");
+            assertThat(acquireInCrowd(TIMEOUT, 700)).containsExactly("read", "read", "failed");
+            assertThat(acquireInCrowd(250, 100)).containsExactly("read", "failed");
+            return true;
+        });
+    }
+
+    @Test
+    void readThatWaitedForTheEndOfAnOutageIsRepeated() throws Exception {
+        time.run(() -> {
+            acquire(TIMEOUT, NEVER);
+            assertThat(acquireInCrowd(TIMEOUT, 900, 10)).containsExactly("read", "read", "grant");
             return true;
         });
     }
@@ -32,8 +41,8 @@ class GrantThrottleTest {
     void confirmedGrantDoesNotLetTheOtherCallersIn() throws Exception {
         time.run(() -> {
             acquire(TIMEOUT, NEVER);
-            assertThat(acquire(TIMEOUT, 600)).containsExactly("read", "grant");
-            assertThat(acquire(TIMEOUT, 700)).containsExactly("read", "UNAVAILABLE");
+            assertThat(acquireInCrowd(TIMEOUT, 600)).containsExactly("read", "grant");
+            assertThat(acquireInCrowd(TIMEOUT, 700)).doesNotContain("grant");
             return true;
         });
     }
@@ -42,40 +51,50 @@ class GrantThrottleTest {
     void throttleEndsOnANetworkThatIsAlwaysSlow() throws Exception {
         time.run(() -> {
             acquire(TIMEOUT, NEVER);
-            for (int second = 0; second < 10; second++) {
-                assertThat(acquire(TIMEOUT, 1000)).containsExactly("read", "UNAVAILABLE");
+            for (int timeouts = 0; timeouts < 5; timeouts++) {
+                assertThat(acquireInCrowd(TIMEOUT, 1000)).doesNotContain("grant");
             }
-            assertThat(acquire(TIMEOUT, 1000)).containsExactly("grant");
+            assertThat(acquireInCrowd(TIMEOUT, 1000)).containsExactly("grant");
             return true;
         });
     }
 
     @Test
-    void grantThatAShortWaitEndsDoesNotThrottle() throws Exception {
+    void callerThatIsAloneIsNotThrottled() throws Exception {
         time.run(() -> {
-            assertThat(acquire(300, 700)).containsExactly("grant", "UNCLEAR");
-            assertThat(acquire(TIMEOUT, 700)).containsExactly("grant");
+            acquire(TIMEOUT, NEVER);
+            assertThat(acquire(220, 100)).containsExactly("grant");
             return true;
         });
     }
 
-    /** Returns the requests that one caller sends, followed by the kind of its failure. Times are in milliseconds. */
-    private List<String> acquire(int limit, int latency) throws InterruptedException {
+    /** Like {@link #acquire}, while the grant of another caller is pending. */
+    private List<String> acquireInCrowd(int limit, int... latencies) throws BackendException, InterruptedException {
+        return throttle.send(time.nanoTime() + nanos(TIMEOUT), () -> "quick", () -> acquire(limit, latencies));
+    }
+
+    /**
+     * Returns the requests that one caller sends, and whether it fails. Times are in milliseconds.
+     *
+     * @param latencies of the successive requests; the last one repeats
+     */
+    private List<String> acquire(int limit, int... latencies) throws InterruptedException {
         List<String> events = new ArrayList<>();
         long deadline = time.nanoTime() + nanos(limit);
         try {
             throttle.send(
                     deadline,
-                    () -> request(events, "read", latency, deadline),
-                    () -> request(events, "grant", latency, deadline));
+                    () -> request(events, "read", latencies, deadline),
+                    () -> request(events, "grant", latencies, deadline));
         } catch (BackendException e) {
-            events.add(e.kind().name());
+            events.add("failed");
         }
         return events;
     }
 
-    private String request(List<String> events, String name, int latency, long deadline)
+    private String request(List<String> events, String name, int[] latencies, long deadline)
             throws BackendException, InterruptedException {
+        int latency = latencies[Math.min(events.size(), latencies.length - 1)];
         events.add(name);
         long left = deadline - time.nanoTime();
         time.sleep(Duration.ofNanos(Math.min(nanos(latency), left)));
