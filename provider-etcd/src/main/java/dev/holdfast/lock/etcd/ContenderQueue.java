@@ -262,6 +262,9 @@ final class ContenderQueue {
         } catch (BackendException e) {
             if (!contender.mayHaveKeys()) {
                 contenders.discard(contender);
+            } else if (attempt.mayQueue()) {
+                // Otherwise timeouts would let any number of waiters past the limit of positions.
+                contenders.markQueued(contender);
             }
             throw e;
         }

@@ -49,7 +49,7 @@ final class ContenderRegistry {
         return byOwnerId.get(ownerId);
     }
 
-    /** Records that a contender has to wait for its turn. */
+    /** Records that a contender has, or may have, a position in a queue. */
     void markQueued(Contender contender) {
         queued.add(contender);
     }

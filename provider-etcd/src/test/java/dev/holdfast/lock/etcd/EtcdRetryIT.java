@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.spi.AcquireResult;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
@@ -56,10 +58,7 @@ class EtcdRetryIT extends SingleMemberFixture {
     void stalledClusterGetsNoConcurrentLeaseGrantsAfterAnUnconfirmedOne() throws Exception {
         LinkRoute route = clients.route(server.nodes());
         Set<Long> requestedTtls = ConcurrentHashMap.newKeySet();
-        try (Client routed = Client.builder()
-                        .target(MemberSelector.target(
-                                LockOptions.show(Clients.options(route).hosts(0).get(0))))
-                        .build();
+        try (Client routed = routedClient(route);
                 Client jetcd = server.sharedClient()) {
             LockBackend backend = openWithLeaseMethod(
                     Proxies.withService(jetcd, "getKVClient", routed.getKVClient()), "grant", ttl -> {
@@ -79,6 +78,32 @@ class EtcdRetryIT extends SingleMemberFixture {
             assertThat(requestedTtls).doesNotContain(50L);
             route.mend();
             Clients.release(((AcquireResult.Granted) alone.get()).hold());
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void waiterWhoseEnqueueHasAnUnknownOutcomeCountsTowardsTheLimitOfPositions() throws Exception {
+        LinkRoute route = clients.route(server.nodes());
+        Duration lease = Duration.ofSeconds(4);
+        LockClient other = clients.open(server);
+        other.acquire(LockRequest.of("retry-full"));
+        other.acquire(LockRequest.of("retry-last"));
+        try (Client routed = routedClient(route);
+                Client jetcd = server.sharedClient()) {
+            LockBackend backend = clients.backend(
+                    EtcdLockProvider.on(Proxies.withService(jetcd, "getKVClient", routed.getKVClient())), SHARED);
+            for (int i = 1; i < EtcdGuarantees.MIN_POSITIONS; i++) {
+                Clients.queued(backend, TestAttempt.of("retry-full", lease));
+            }
+            route.hold();
+            assertThatThrownBy(() -> backend.acquire(TestAttempt.of("retry-full", lease), Wait.inMillis(2000)))
+                    .hasMessageContaining("an acquire request");
+            route.mend();
+
+            Clients.queued(backend, TestAttempt.of("retry-last", lease));
+
+            assertThat(server.contenders("retry-last")).hasSize(1);
         }
     }
 
@@ -143,6 +168,11 @@ class EtcdRetryIT extends SingleMemberFixture {
             assertThat(rejectNext).isFalse();
             hold.release(Wait.inMillis(5000));
         }
+    }
+
+    private static Client routedClient(LinkRoute route) {
+        String member = LockOptions.show(Clients.options(route).hosts(0).get(0));
+        return Client.builder().target(MemberSelector.target(member)).build();
     }
 
     private LockBackend openWithLeaseMethod(
