@@ -27,6 +27,8 @@ public final class NemesisRun {
     /** How long the history keeps a lease that has ended. The limit bounds the memory of a long run. */
     private static final Duration RETENTION = Duration.ofSeconds(30);
 
+    private static final Duration TIMEOUT_UNDER_LOAD = Duration.ofSeconds(5);
+
     private final CheckContext ctx;
     private final Workload workload;
     private final boolean withReaders;
@@ -157,19 +159,20 @@ public final class NemesisRun {
     }
 
     /**
-     * Reopens a client while the other clients' workers run. Their load can delay a login, so the client gets a long
-     * operation timeout, and is closed again before any worker uses it.
+     * Reopens a client while the other clients' workers run. Their load can delay any request, so the client gets a long
+     * operation timeout and as long a wait, and is closed again before any worker uses it.
      */
     private void assertReopensUnderLoad() throws InterruptedException {
         ReopenableClient last = clients.get(clients.size() - 1);
         last.close();
         TestClient client = last.testClient();
         Duration recovery = ctx.harness().recovery();
-        ctx.timing()
-                .waitUntil("a client can be reopened under load", recovery, () -> last.tryOpen("operation-timeout=5s"));
+        String timeout = "operation-timeout=" + TIMEOUT_UNDER_LOAD.toSeconds() + "s";
+        ctx.timing().waitUntil("a client can be reopened under load", recovery, () -> last.tryOpen(timeout));
         // If the release is not confirmed, the lock must expire before the check counts the remaining entries.
         LockRequest request = ctx.requestWithTripleLease(ctx.newLockName());
-        client.assertReleasesOrRetries(client.assertAcquiresAfterRecovery(request, "all faults have ended"));
+        client.assertReleasesOrRetries(
+                client.assertAcquiresAfterRecovery(request, TIMEOUT_UNDER_LOAD, "all faults have ended"));
         client.close();
     }
 
