@@ -1,17 +1,20 @@
 package dev.holdfast.spring.internal.cache;
 
+import dev.holdfast.lock.LockConfigurationException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.beans.InvalidPropertyException;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.util.ClassUtils;
 import reactor.core.scheduler.Schedulers;
 
 /**
@@ -30,26 +33,43 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
     private static final Set<String> CHANGING = Set.of("put", "evict", "evictIfPresent", "clear", "invalidate");
     private static final String NETTY_THREAD = "FastThreadLocalThread";
 
+    /** Spring Data Redis 3 lacks this public type, and always waits. */
+    private static final boolean CAN_WRITE_IN_BACKGROUND = ClassUtils.isPresent(
+            RedisCacheWriter.class.getName() + "$RedisCacheWriterConfigurer", RedisCacheWriter.class.getClassLoader());
+
     /** Runs before the manager creates its caches, which each keep the writer. */
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-        if (bean instanceof RedisCacheManager) {
-            DirectFieldAccessor manager = new DirectFieldAccessor(bean);
-            if (read(manager, WRITER) instanceof RedisCacheWriter writer
-                    && writer.supportsAsyncRetrieve()
-                    && Boolean.TRUE.equals(read(new DirectFieldAccessor(writer), IN_BACKGROUND))
-                    && read(new DirectFieldAccessor(writer), STATISTICS) instanceof CacheStatisticsCollector same) {
-                RedisCacheWriter immediate = writer.withStatisticsCollector(same);
-                new DirectFieldAccessor(immediate).setPropertyValue(IN_BACKGROUND, false);
-                trackWrites(new DirectFieldAccessor(writer));
-                manager.setPropertyValue(WRITER, chooseByThread(immediate, writer));
+        if (bean instanceof RedisCacheManager && CAN_WRITE_IN_BACKGROUND) {
+            try {
+                replaceWriter(new DirectFieldAccessor(bean));
+            } catch (InvalidPropertyException changed) {
+                throw new LockConfigurationException(
+                        "Cannot make the cache manager " + name + " wait for Redis",
+                        List.of("this version of Spring Data Redis lacks the field " + changed.getPropertyName()
+                                + ", so an eviction could reach Redis after the lock's release; use Spring Data Redis"
+                                + " 4.1"));
             }
         }
         return bean;
     }
 
-    private static @Nullable Object read(DirectFieldAccessor fields, String name) {
-        return fields.isReadableProperty(name) ? fields.getPropertyValue(name) : null;
+    private static void replaceWriter(DirectFieldAccessor manager) {
+        RedisCacheWriter writer = (RedisCacheWriter) read(manager, WRITER);
+        // An application's own writer has other fields.
+        boolean builtIn = writer.getClass().getName().startsWith("org.springframework.data.redis.");
+        DirectFieldAccessor fields = new DirectFieldAccessor(writer);
+        if (builtIn && writer.supportsAsyncRetrieve() && (Boolean) read(fields, IN_BACKGROUND)) {
+            RedisCacheWriter immediate =
+                    writer.withStatisticsCollector((CacheStatisticsCollector) read(fields, STATISTICS));
+            new DirectFieldAccessor(immediate).setPropertyValue(IN_BACKGROUND, false);
+            trackWrites(fields);
+            manager.setPropertyValue(WRITER, chooseByThread(immediate, writer));
+        }
+    }
+
+    private static Object read(DirectFieldAccessor fields, String name) {
+        return Objects.requireNonNull(fields.getPropertyValue(name));
     }
 
     private static Object chooseByThread(RedisCacheWriter immediate, RedisCacheWriter background) {
@@ -68,7 +88,7 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
     }
 
     private static void trackWrites(DirectFieldAccessor writer) {
-        Object sender = Objects.requireNonNull(writer.getPropertyValue(BACKGROUND_WRITER));
+        Object sender = read(writer, BACKGROUND_WRITER);
         Class<?> type = Objects.requireNonNull(writer.getPropertyType(BACKGROUND_WRITER));
         InvocationHandler tracking = (proxy, method, arguments) -> {
             Object result = AopUtils.invokeJoinpointUsingReflection(sender, method, arguments);

@@ -1,6 +1,7 @@
 package dev.holdfast.spring.internal.method;
 
 import dev.holdfast.spring.internal.OptionalLibraries;
+import java.io.ByteArrayInputStream;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.Optional;
@@ -9,9 +10,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.MethodParameter;
 import org.springframework.core.ReactiveAdapterRegistry;
+import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.Assert;
@@ -20,6 +23,18 @@ import org.springframework.util.Assert;
 public final class MethodSignature {
     private static final String FLUX = "reactor.core.publisher.Flux";
     private static final Set<String> REACTOR_TYPES = Set.of("reactor.core.publisher.Mono", FLUX);
+
+    /** The results whose work runs after the method has returned. */
+    private static final Set<String> LATE_TYPES = Set.of(
+            "java.io.InputStream",
+            "java.util.concurrent.Callable",
+            "java.util.stream.BaseStream",
+            "org.springframework.web.context.request.async.DeferredResult",
+            "org.springframework.web.context.request.async.WebAsyncTask",
+            "org.springframework.web.servlet.mvc.method.annotation.ResponseBodyEmitter",
+            "org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBody");
+
+    private static final String HTTP_ENTITY = "org.springframework.http.HttpEntity";
 
     private MethodSignature() {}
 
@@ -46,10 +61,11 @@ public final class MethodSignature {
     }
 
     /** Throws an IllegalArgumentException if the method cannot be locked. */
-    static void check(Method method, boolean skipIfBusy) {
+    static void check(Method method, Class<?> targetClass, boolean skipIfBusy) {
         Assert.isTrue(
                 (method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) == 0,
                 "a Spring proxy cannot intercept a private, static or final method; make it public and non-final");
+        requireFinishedResult(ResolvableType.forMethodReturnType(method, targetClass));
         Class<?> type = method.getReturnType();
         if (KotlinDetector.isSuspendingFunction(method)) {
             checkSuspending(method, skipIfBusy);
@@ -69,6 +85,27 @@ public final class MethodSignature {
         Assert.isTrue(
                 !skipIfBusy || isReactive(method) || type == void.class || type == Optional.class,
                 "skipIfBusy has no result to return; return void or an Optional");
+    }
+
+    private static void requireFinishedResult(ResolvableType result) {
+        Class<?> type = result.toClass();
+        for (Class<?> each : withSupertypes(type).toList()) {
+            if (each.getName().equals(HTTP_ENTITY)) {
+                requireFinishedResult(result.as(each).getGeneric());
+            }
+            Assert.isTrue(
+                    !LATE_TYPES.contains(each.getName()) || type == ByteArrayInputStream.class,
+                    () -> "the work of its " + type.getSimpleName()
+                            + " would run after the lock is released; return the"
+                            + " finished value, or remove the annotation and take the lock from the LockClient inside"
+                            + " that work");
+        }
+    }
+
+    private static Stream<Class<?>> withSupertypes(Class<?> type) {
+        Stream<Class<?>> direct =
+                Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
+        return Stream.concat(Stream.of(type), direct.flatMap(MethodSignature::withSupertypes));
     }
 
     private static void checkSuspending(Method method, boolean skipIfBusy) {
