@@ -2,6 +2,7 @@ package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.LockEngine;
+import dev.holdfast.lock.internal.engine.request.RequestSpec;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -13,6 +14,8 @@ final class LockView implements Lock {
     /** The two views of one lock. */
     record Pair(Lock readLock, Lock writeLock) implements ReadWriteLock {}
 
+    private static final long WAIT_IN_TRANSACTION = Duration.ofSeconds(30).toNanos();
+
     private final LockEngine engine;
     private final LockRequest request;
 
@@ -23,12 +26,33 @@ final class LockView implements Lock {
 
     @Override
     public void lock() {
-        acquireUninterruptibly(request.waitForever());
+        LockRequest waiting = waiting();
+        if (!acquireUninterruptibly(waiting)) {
+            throw timedOut(waiting.spec());
+        }
     }
 
     @Override
     public void lockInterruptibly() throws InterruptedException {
-        acquire(request.waitForever());
+        LockRequest waiting = waiting();
+        if (!acquire(waiting)) {
+            throw timedOut(waiting.spec());
+        }
+    }
+
+    /** Transactions keep their locks, so they can deadlock over a lock and a row, and no database sees that cycle. */
+    private LockRequest waiting() {
+        RequestSpec spec = request.spec();
+        return engine.kept().wouldKeep(spec)
+                ? request.waitUpTo(Duration.ofNanos(Math.max(spec.waitNanosOr(WAIT_IN_TRANSACTION), spec.retryNanos())))
+                : request.waitForever();
+    }
+
+    private LockTimeoutException timedOut(RequestSpec waiting) {
+        return new LockTimeoutException(
+                engine.timedOut(waiting, waiting.waitNanos(), false).getMessage()
+                        + ". Inside a transaction, lock() has this limit, because the holder may be waiting for one of that"
+                        + " transaction's rows. Take the lock before the transaction begins");
     }
 
     @Override

@@ -6,6 +6,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@link LockClient#confirm}. */
 class ConfirmTest extends VirtualTimeTestBase {
@@ -62,8 +64,10 @@ class ConfirmTest extends VirtualTimeTestBase {
         });
     }
 
-    @Test
-    void afterALongWaitInVainTheWaitsAreShortForAWhile() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void afterALongWaitInVainTheWaitsAreShortOnlyOnASharedPool(boolean sharedPool) throws Exception {
+        provider.renewsOnSharedPool = sharedPool;
         timed(() -> {
             try (LockClient locks = open();
                     Lease lease = locks.acquire(LockRequest.of("x").lease(s(300)))) {
@@ -75,7 +79,7 @@ class ConfirmTest extends VirtualTimeTestBase {
                     waits.add(since(startedAt));
                     time.sleep(s(pause));
                 }
-                assertThat(waits).containsExactly(s(1), ms(50), s(1));
+                assertThat(waits).containsExactly(s(1), sharedPool ? ms(50) : s(1), s(1));
             }
         });
     }

@@ -8,7 +8,9 @@ import dev.holdfast.lock.internal.hooks.HoldKeeper;
 import dev.holdfast.lock.internal.hooks.ThreadOwner;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 
 /** Tests the holds that a transaction keeps, and their takeover. The test plays the transaction. */
@@ -22,6 +24,11 @@ class HoldKeeperTest extends VirtualTimeTestBase {
     private LockClient openWithKeeper() {
         LockClient locks = open();
         locks.addListener(new HoldKeeper() {
+            @Override
+            public boolean wouldKeep(String name) {
+                return !name.equals("ignored");
+            }
+
             @Override
             public void granted(List<Offer> holds) {
                 if (refuses) {
@@ -154,7 +161,7 @@ class HoldKeeperTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void closeWithinLimitsTheKeeper() throws Exception {
+    void closeWithinReleasesAKeptLockAtItsLimit() throws Exception {
         timed(() -> {
             try (LockClient locks = openWithKeeper()) {
                 locks.acquire(X).closeWithin(s(2));
@@ -162,6 +169,57 @@ class HoldKeeperTest extends VirtualTimeTestBase {
                 assertThat(isHeld()).isTrue();
                 time.sleep(ms(400));
                 assertThat(isHeld()).isFalse();
+                assertThat(kept).singleElement().extracting(Lease::state).isEqualTo(LeaseState.RELEASED);
+                assertThat(warnings).isEmpty();
+            }
+        });
+    }
+
+    @Test
+    void theReleaseAtTheLimitFindsARevocation() throws Exception {
+        timed(() -> {
+            try (LockClient locks = openWithKeeper()) {
+                locks.acquire(X).closeWithin(s(2));
+                server.revoke("holdfast", "x");
+                time.sleep(ms(2300));
+                assertThat(kept).singleElement().extracting(Lease::state).isEqualTo(LeaseState.LOST);
+            }
+        });
+    }
+
+    @Test
+    void aViewThatWouldBeKeptWaitsForItsRequestsLimitOrThirtySeconds() throws Exception {
+        timed(() -> {
+            try (LockClient locks = openWithKeeper();
+                    LockClient rival = other();
+                    Lease held = rival.acquire(X)) {
+                Map.of(X, s(30), X.waitUpTo(s(2)), s(2), X.retryFor(s(40)), s(40))
+                        .forEach((request, limit) -> {
+                            long startedAt = time.nanoTime();
+                            assertThatThrownBy(locks.asLock(request)::lock).isInstanceOf(LockTimeoutException.class);
+                            assertThat(since(startedAt)).isBetween(limit, limit.plusMillis(250));
+                        });
+            }
+        });
+    }
+
+    @Test
+    void otherViewsWaitWithoutALimit() throws Exception {
+        timed(() -> {
+            try (LockClient locks = openWithKeeper();
+                    LockClient rival = other()) {
+                for (LockRequest request :
+                        List.of(X.shared(), X.ignoreTransactions(), LockRequest.of("ignored"), X.waitForever())) {
+                    rival.run(LockRequest.of(request.name()).holdAtLeast(s(60)), lease -> {});
+                    long startedAt = time.nanoTime();
+                    Lock view = locks.asLock(request);
+                    view.lock();
+                    try {
+                        assertThat(since(startedAt)).isGreaterThan(s(59));
+                    } finally {
+                        view.unlock();
+                    }
+                }
             }
         });
     }

@@ -92,6 +92,7 @@ class ScriptedProvider implements LockProvider {
     volatile int contenders = 1;
     volatile boolean scopeServer;
     volatile boolean shortensLeases;
+    volatile boolean renewsOnSharedPool;
     /** The upper limit for {@link LockBackend#certain}. */
     volatile Duration certain = Duration.ofDays(1000);
 
@@ -203,6 +204,11 @@ class ScriptedProvider implements LockProvider {
             abandoned.incrementAndGet();
             var unused = beforeAbandon.response(backend, attempt, deadline);
             return backend.abandon(attempt, deadline);
+        }
+
+        @Override
+        public boolean renewsOnSharedPool() {
+            return renewsOnSharedPool;
         }
 
         @Override

@@ -2,6 +2,7 @@ package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.platform.engine.discovery.ClassNameFilter.includeClassNamePatterns;
+import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectPackage;
 
 import dev.holdfast.lock.testing.Jvm;
@@ -48,8 +49,11 @@ class OldestBootIT {
             LauncherFactory.create()
                     .execute(
                             LauncherDiscoveryRequestBuilder.request()
-                                    .selectors(selectPackage("dev.holdfast.spring.transactions"))
-                                    .filters(includeClassNamePatterns(".*IT"))
+                                    .selectors(
+                                            selectPackage("dev.holdfast.spring.transactions"),
+                                            selectClass("dev.holdfast.spring.LateWorkTest"),
+                                            selectClass("dev.holdfast.spring.internal.cache.RenamedFieldsTest"))
+                                    .filters(includeClassNamePatterns(".*(IT|Test)"))
                                     .build(),
                             listener);
             TestExecutionSummary summary = listener.getSummary();

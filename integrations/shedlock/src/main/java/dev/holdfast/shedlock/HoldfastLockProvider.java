@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * {@link dev.holdfast.lock.LockException} if the server does not respond. The client logs every lost lock. Times
  * count from the grant on the monotonic clock. This class is thread-safe.
  *
+ * <p>A Spring transaction that keeps the lock can still commit after {@code lockAtMostFor}, but not after a loss.
+ *
  * <p>During an outage, {@link #lock} retries for half of {@code lockAtMostFor}, and for at most 15 s. Of the instances that
  * an outage has delayed by over 1 s, only the first starts the task, even without {@code lockAtLeastFor}. Neither applies
  * if a restart of the servers erases their locks, or on Redis Sentinel or a Cluster. A delayed start takes the lock

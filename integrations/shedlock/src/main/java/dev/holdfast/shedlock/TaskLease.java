@@ -46,6 +46,8 @@ final class TaskLease {
             if (retries.repeat(task.extensions::isAnyTaken) || retries.repeatsDelayedStart(main.name(), minimum)) {
                 return Optional.empty();
             }
+            // A lease with a listener fails no transaction that begins under it, and neither does a lock of ShedLock.
+            main.onLost(loss -> {});
             task.leases.add(main);
             started = true;
             return Optional.of(task);

@@ -56,11 +56,17 @@ import java.lang.annotation.Target;
  * <p>A transaction that the method suspends, as with {@code REQUIRES_NEW}, does not keep the lock. A transaction manager
  * that is not a bean is checked only for a caller's transaction, before the listeners and the flush.
  *
- * <p><b>Nested calls.</b> Nested annotated calls are reentrant, and the durations of the outermost apply. A synchronous
+ * <p><b>Nested calls.</b> Nested annotated calls are reentrant, and the durations of the outermost apply. Successive calls
+ * in one transaction have their own {@link #holdAtLeast} and {@link #maxHold}, unless they share a permit. A synchronous
  * method also shares its lock with its thread's {@code reentrant()} requests and {@code asLock} views. Inside those, a
  * {@link #fenced} method, or a writing method that returns a future, throws {@link IllegalStateException}. So does such a
  * request or view beside an unfinished future or inside a reactive method. Blocking and reactive calls never reenter each
  * other's locks.
+ *
+ * <p><b>Results that work later.</b> Startup refuses a method that returns an {@code InputStream} other than a {@code
+ * ByteArrayInputStream}, a {@code Stream}, {@code Callable}, {@code WebAsyncTask}, {@code DeferredResult}, {@code
+ * ResponseBodyEmitter} or {@code StreamingResponseBody}, also in a {@code ResponseEntity}. The check sees only the declared
+ * type, so do not hide such a result in another object, such as an {@code InputStreamResource}.
  *
  * <p><b>Interrupts.</b> An interrupt during the wait throws {@link InterruptedException} if the method declares it, and
  * otherwise {@link IllegalStateException} with the interrupt flag set.

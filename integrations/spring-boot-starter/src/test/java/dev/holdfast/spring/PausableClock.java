@@ -11,17 +11,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** A real clock that can jump past every lease, like a paused process, and that counts one thread's readings. */
-final class PausableClock implements TimeSource {
+public final class PausableClock implements TimeSource {
     private final AtomicLong offset = new AtomicLong();
     private final ThreadLocal<AtomicLong> readings = ThreadLocal.withInitial(AtomicLong::new);
 
     /** Opens a client on a new memory backend with this clock. */
-    LockClient openClient() {
+    public LockClient openClient() {
         return LockClient.open(new MemoryLockProvider(), LockOptions.parse("memory://" + UUID.randomUUID()), this);
     }
 
-    /** Expires all leases of the clients on this clock. */
-    void pause() {
+    /** Lets ten minutes pass, which expires the ordinary leases of the clients on this clock. */
+    public void pause() {
         offset.addAndGet(Duration.ofMinutes(10).toNanos());
     }
 

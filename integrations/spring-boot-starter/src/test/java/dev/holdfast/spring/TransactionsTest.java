@@ -8,15 +8,19 @@ import com.sun.management.ThreadMXBean;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
+import dev.holdfast.spring.internal.transaction.ClientLocks;
+import dev.holdfast.spring.internal.transaction.StaleReads;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -122,6 +126,11 @@ class TransactionsTest {
             return body.get();
         }
 
+        @DistributedLock(name = "x", shared = true, lease = "10h", maxHold = "15m")
+        public void limitedReader(Runnable body) {
+            body.run();
+        }
+
         @DistributedLock(name = "long", lease = "1h")
         public void longLease() {}
 
@@ -168,6 +177,7 @@ class TransactionsTest {
     private void start(Class<?> transactions) {
         context = new AnnotationConfigApplicationContext();
         context.getBeanFactory().registerSingleton("client", client);
+        client.addListener(new ClientLocks(client, new StaleReads(name -> false)));
         context.registerBean(
                 "orders", PlatformTransactionManager.class, () -> orders.manager, bean -> bean.setPrimary(true));
         context.registerBean("audit", PlatformTransactionManager.class, () -> audit.manager);
@@ -196,6 +206,7 @@ class TransactionsTest {
 
     private void call(String method, Runnable body) {
         switch (method) {
+            case "client" -> runWithClient("x", body);
             case "plain" -> service.plain("x", body);
             case "required" -> service.required(body);
             case "readOnly" -> service.readOnly(body);
@@ -207,6 +218,14 @@ class TransactionsTest {
             case "never" -> service.never(body);
             case "requiresNewOnAudit" -> service.requiresNewOnAudit(body);
             default -> throw new AssertionError(method);
+        }
+    }
+
+    private void runWithClient(String name, Runnable body) {
+        try {
+            client.run(LockRequest.of(name), lease -> body.run());
+        } catch (InterruptedException e) {
+            throw new AssertionError(e);
         }
     }
 
@@ -227,6 +246,7 @@ class TransactionsTest {
 
     @ParameterizedTest
     @CsvSource({
+        "client,false",
         "plain,false",
         "required,false",
         "readOnly,false",
@@ -269,25 +289,26 @@ class TransactionsTest {
         assertThat(lockedAtCommit).containsExactly(true);
     }
 
-    @Test
-    void aSuspendedTransactionDoesNotKeepTheLock() {
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "client"})
+    void aSuspendedTransactionDoesNotKeepTheLock(String method) {
         orders.transaction(() -> {
-            orders.transaction(Propagation.REQUIRES_NEW, () -> service.required(orders::insert));
+            orders.transaction(Propagation.REQUIRES_NEW, () -> call(method, orders::insert));
             assertThat(isLocked()).isFalse();
-            orders.transaction(Propagation.NOT_SUPPORTED, () -> service.plain("x", orders::insert));
+            orders.transaction(Propagation.NOT_SUPPORTED, () -> call(method, orders::insert));
             assertThat(isLocked()).isFalse();
         });
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void anOuterTransactionOfAnotherManagerKeepsTheLock(boolean innerSynchronizes) {
+    @CsvSource({"required,true", "required,false", "client,true", "client,false"})
+    void anOuterTransactionOfAnotherManagerKeepsTheLock(String method, boolean innerSynchronizes) {
         audit.manager.setTransactionSynchronization(
                 innerSynchronizes
                         ? DataSourceTransactionManager.SYNCHRONIZATION_ALWAYS
                         : DataSourceTransactionManager.SYNCHRONIZATION_NEVER);
         lossOf(() -> orders.transaction(() -> {
-            audit.transaction(() -> service.required(orders::insert));
+            audit.transaction(() -> call(method, orders::insert));
             assertThat(isLocked()).isTrue();
             clock.pause();
         }));
@@ -304,21 +325,23 @@ class TransactionsTest {
         assertThat(orders.rows()).isZero();
     }
 
-    @Test
-    void aCallersTransactionKeepsTheLockIfItsManagerIsNoBean() {
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "client"})
+    void aCallersTransactionKeepsTheLockIfItsManagerIsNoBean(String method) {
         Database other = new Database();
         lossOf(() -> other.transaction(() -> {
-            service.plain("x", other::insert);
+            call(method, other::insert);
             assertThat(isLocked()).isTrue();
             clock.pause();
         }));
         assertThat(other.rows()).isZero();
     }
 
-    @Test
-    void aTransactionThatOutlivesTheMethodKeepsTheLock() {
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "client"})
+    void aTransactionThatOutlivesTheMethodKeepsTheLock(String method) {
         AtomicReference<TransactionStatus> status = new AtomicReference<>();
-        service.plain("x", () -> status.set(orders.manager.getTransaction(TransactionDefinition.withDefaults())));
+        call(method, () -> status.set(orders.manager.getTransaction(TransactionDefinition.withDefaults())));
         boolean locked = isLocked();
         orders.insert();
         orders.manager.commit(status.get());
@@ -337,23 +360,25 @@ class TransactionsTest {
         });
     }
 
-    @Test
-    void aLockThatIsTakenJustBeforeTheCommitIsChecked() {
-        lossOf(() -> orders.transaction(
-                () -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+    @ParameterizedTest
+    @ValueSource(strings = {"required", "client"})
+    void aLockThatIsTakenJustBeforeTheCommitIsChecked(String method) {
+        lossOf(() -> orders.transaction(() ->
+                TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
                     @Override
                     public void beforeCommit(boolean readOnly) {
-                        service.required(orders::insert);
+                        call(method, orders::insert);
                         clock.pause();
                     }
                 })));
         assertThat(orders.rows()).isZero();
     }
 
-    @Test
-    void aCommittedTransactionKeepsNoLaterLock() {
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "client"})
+    void aCommittedTransactionKeepsNoLaterLock(String method) {
         orders.transaction(() -> afterCommit(() -> {
-            service.plain("x", () -> {});
+            call(method, () -> {});
             assertThat(isLocked()).isFalse();
         }));
     }
@@ -488,6 +513,17 @@ class TransactionsTest {
     }
 
     @Test
+    void eachSharedCallHasItsOwnMaxHold() {
+        orders.transaction(() -> {
+            for (int i = 0; i < 5; i++) {
+                service.limitedReader(clock::pause);
+            }
+            orders.insert();
+        });
+        assertThat(orders.rows()).isOne();
+    }
+
+    @Test
     void aLossInAReadOnlyTransactionIsReported() {
         assertThat(lossOf(() -> service.readOnly(clock::pause)).isRolledBack()).isTrue();
     }
@@ -544,7 +580,12 @@ class TransactionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"one name", "distinct names", "inner transactions"})
     void workGrowsLinearlyWithTheCallsInATransaction(String pattern) {
-        IntConsumer call = i -> service.plain(pattern.equals("one name") ? "x" : "x" + i, () -> {
+        assertLinear(pattern, service::plain);
+        assertLinear(pattern, this::runWithClient);
+    }
+
+    private void assertLinear(String pattern, BiConsumer<String, Runnable> lock) {
+        IntConsumer call = i -> lock.accept(pattern.equals("one name") ? "x" : "x" + i, () -> {
             if (pattern.equals("inner transactions") && i % 50 == 0) {
                 audit.transaction(() -> {});
             }

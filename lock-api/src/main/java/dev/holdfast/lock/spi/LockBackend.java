@@ -98,6 +98,14 @@ public interface LockBackend {
         return false;
     }
 
+    /**
+     * Returns whether a renewal needs a connection from the application's database pool. Transactions that wait for a
+     * renewal before they commit can hold all of those, so the client then shortens that wait. The result must not change.
+     */
+    default boolean renewsOnSharedPool() {
+        return false;
+    }
+
     /** Identifies the token sequence of a lock. Locks with the same number share one increasing sequence. */
     default int tokenSeries(String name) {
         return 0;

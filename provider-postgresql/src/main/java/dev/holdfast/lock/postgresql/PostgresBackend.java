@@ -36,12 +36,14 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
     private final PostgresWaiters waiters;
     private final PostgresSettings settings;
     private final TimeSource time;
+    private final boolean onSharedPool;
 
     private PostgresBackend(ConnectionSource source, JdbcWorkerPool workers, PostgresSettings settings, TimeSource time)
             throws BackendException, InterruptedException {
         this.workers = workers;
         this.settings = settings;
         this.time = time;
+        onSharedPool = source instanceof ApplicationSource;
         monitor = new PostgresMonitor(workers, settings, source.server(), time);
         table = new PostgresLockTable(workers, monitor, settings, time);
         waiters = new PostgresWaiters(source, table, monitor, settings.operationTimeout(), time);
@@ -85,6 +87,11 @@ final class PostgresBackend implements LockBackend, ReleaseSignals, RenewTogethe
     @Override
     public boolean shortensLeases() {
         return true;
+    }
+
+    @Override
+    public boolean renewsOnSharedPool() {
+        return onSharedPool;
     }
 
     @Override

@@ -27,6 +27,7 @@ final class Instance implements AutoCloseable {
     final JdbcTemplate jdbc;
     final LockClient locks;
     final Calls calls;
+    final Locked locked;
 
     @EnableTransactionManagement
     static class Transactions {}
@@ -40,6 +41,11 @@ final class Instance implements AutoCloseable {
         /** Registers the transaction manager, and any further beans. */
         Consumer<Instance> beans = app -> app.context.registerBean(
                 PlatformTransactionManager.class, () -> new DataSourceTransactionManager(app.source));
+
+        /** Gives the instance this client instead of the one of its URI. */
+        void client(LockClient client) {
+            beans = beans.andThen(app -> app.context.registerBean(LockClient.class, () -> client));
+        }
     }
 
     Instance(String jdbcUrl, String lockUri, Consumer<Setup> change) {
@@ -54,13 +60,14 @@ final class Instance implements AutoCloseable {
         jdbc = new JdbcTemplate(source);
         context.getEnvironment().getPropertySources().addFirst(new MapPropertySource("test", setup.properties));
         setup.beans.accept(this);
-        context.register(Transactions.class, HoldfastAutoConfiguration.class, Calls.class);
+        context.register(Transactions.class, HoldfastAutoConfiguration.class, Calls.class, Locked.class);
         if (lockUri.startsWith("memory:")) {
             context.register(Reader.class);
         }
         context.refresh();
         locks = context.getBean(LockClient.class);
         calls = context.getBean(Calls.class);
+        locked = context.getBean(Locked.class);
     }
 
     int stock() {

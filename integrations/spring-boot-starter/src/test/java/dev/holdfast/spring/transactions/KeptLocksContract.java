@@ -9,17 +9,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseGroup;
 import dev.holdfast.lock.LeaseLostException;
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockTimeoutException;
+import dev.holdfast.lock.internal.memory.MemoryLockProvider;
+import dev.holdfast.lock.internal.memory.MemoryServer;
 import dev.holdfast.lock.jdbc.TransactionFence;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.shedlock.HoldfastLockProvider;
+import dev.holdfast.spring.PausableClock;
 import java.sql.Connection;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
 import java.util.stream.Stream;
@@ -33,12 +40,12 @@ import org.springframework.cache.Cache;
 import org.springframework.cache.concurrent.ConcurrentMapCache;
 import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.jdbc.datasource.DataSourceUtils;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.event.TransactionalApplicationListener;
 
-/** A read-write transaction keeps the locks that its thread takes from the client. */
+/** A read-write transaction keeps the locks that its thread takes, with the annotation or from the client. */
 abstract class KeptLocksContract extends TwoInstances {
     enum Form {
+        ANNOTATION,
         RUN,
         ACQUIRE,
         VIEW,
@@ -51,6 +58,7 @@ abstract class KeptLocksContract extends TwoInstances {
 
     private void sell(Form form) throws Exception {
         switch (form) {
+            case ANNOTATION -> Way.ANNOTATION.lock(app, app::sell);
             case RUN -> app.run(app::sell);
             case ACQUIRE -> {
                 try (Lease lease = app.locks.acquire(ITEM)) {
@@ -169,10 +177,11 @@ abstract class KeptLocksContract extends TwoInstances {
         assertSold(2);
     }
 
-    @Test
-    void aRollbackFreesTheLock() throws Exception {
+    @ParameterizedTest
+    @EnumSource
+    void aRollbackFreesTheLock(Way way) throws Exception {
         assertThatThrownBy(() -> app.calls.write(() -> {
-                    app.run(app::sell);
+                    way.lock(app, app::sell);
                     throw new ArithmeticException();
                 }))
                 .isInstanceOf(ArithmeticException.class);
@@ -190,11 +199,12 @@ abstract class KeptLocksContract extends TwoInstances {
                 }));
     }
 
-    @Test
-    void manyLocksAreFreeAfterTheCommit() throws Exception {
+    @ParameterizedTest
+    @EnumSource
+    void manyLocksAreFreeAfterTheCommit(Way way) throws Exception {
         app.calls.readCommitted(() -> {
             for (int i = 0; i < 300; i++) {
-                app.locks.run(LockRequest.of("item" + i), lease -> {});
+                way.lock(app, "item" + i, () -> {});
             }
         });
         assertThat(rival.locks.heldLocks().orElseThrow()).isEmpty();
@@ -219,10 +229,11 @@ abstract class KeptLocksContract extends TwoInstances {
         });
     }
 
-    @Test
-    void aFacadeKeepsItsLocksAndATimeoutNamesIt() throws Exception {
+    @ParameterizedTest
+    @EnumSource
+    void aFacadeKeepsItsLocksAndATimeoutNamesIt(Way way) throws Exception {
         app.calls.write(() -> {
-            app.run(() -> app.calls.separately(app::sell));
+            way.lock(app, () -> app.calls.separately(app::sell));
             Work.elsewhere(() -> assertThatThrownBy(() -> app.locks.acquire(ITEM.waitUpTo(Duration.ZERO)))
                     .isInstanceOf(LockTimeoutException.class)
                     .hasMessageContaining("The transaction of " + Calls.class.getName() + ".write on thread"));
@@ -247,32 +258,106 @@ abstract class KeptLocksContract extends TwoInstances {
         assertSold(4);
     }
 
-    @Test
-    void aCallbackAfterTheCommitFindsTheLockFreeAndCanCommit() throws Exception {
-        app.calls.write(() -> {
-            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-                @Override
-                public int getOrder() {
-                    return 0;
-                }
-
-                @Override
-                public void afterCommit() {
-                    Work.unchecked(() -> {
-                        assertSold(1);
-                        app.calls.separately(() -> app.run(app::sell));
-                        app.run(() -> {});
-                        assertSold(2);
-                    });
-                }
+    @ParameterizedTest
+    @EnumSource
+    void aCallbackAfterTheCommitEvictsBeforeTheNextSale(Way way) throws Exception {
+        Map<String, Integer> cache = new ConcurrentHashMap<>();
+        Work rivalsSale = () -> rival.store(cache.computeIfAbsent("stock", key -> rival.stock()) - 1);
+        AtomicBoolean rivalHasSold = new AtomicBoolean();
+        app.calls.write(() -> way.lock(app, () -> {
+            app.store(cache.computeIfAbsent("stock", key -> app.stock()) - 1);
+            Work.afterCommit(() -> {
+                Work.elsewhere(() -> rivalHasSold.set(rival.locks.tryRun(ITEM, lease -> rivalsSale.run())));
+                cache.clear();
             });
-            app.run(app::sell);
+        }));
+        if (!rivalHasSold.get()) {
+            rival.run(rivalsSale);
+        }
+        assertSold(2);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aCallbackAfterTheCommitCanLockAndCommitAgain(Way way) throws Exception {
+        app.calls.write(() -> {
+            Work.afterCommit(() -> {
+                app.calls.separately(() -> way.lock(app, app::sell));
+                way.lock(app, () -> {});
+            });
+            way.lock(app, app::sell);
         });
         assertSold(2);
     }
 
-    @Test
-    void aTransactionAwareCacheEvictsUnderTheLock() throws Exception {
+    @ParameterizedTest
+    @EnumSource
+    void anEventListenerAfterTheCommitFindsTheLockFree(Way way) throws Exception {
+        List<Boolean> free = new ArrayList<>();
+        app.context.addApplicationListener(
+                TransactionalApplicationListener.forPayload(event -> Work.unchecked(() -> free.add(isFree("item")))));
+        app.calls.write(() -> way.lock(app, () -> app.context.publishEvent("sold")));
+        assertThat(free).containsExactly(true);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aMinimumHoldSkipsTheLaterCalls(Way way) throws Exception {
+        app.calls.write(() -> {
+            for (int i = 0; i < 3; i++) {
+                way.oncePerMinute(app, app::sell);
+            }
+        });
+        assertThat(rival.stock()).isEqualTo(9);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void eachCallHasItsOwnMaxHold(Way way) throws Exception {
+        PausableClock clock = new PausableClock();
+        restart(setup -> setup.client(clock.openClient()));
+        app.calls.write(() -> {
+            for (int i = 0; i < 5; i++) {
+                way.limited(app, clock::pause);
+            }
+            app.sell();
+        });
+        assertThatThrownBy(() -> app.calls.write(() -> {
+                    way.limited(app, clock::pause);
+                    app.sell();
+                    clock.pause();
+                }))
+                .isInstanceOf(LeaseLostException.class);
+        assertSold(1);
+    }
+
+    /** The first request has no timeout, so a second one is sent only if it does not wait for the first. */
+    @ParameterizedTest
+    @EnumSource
+    void theLocksAreReleasedTogether(Way way) throws Exception {
+        MemoryServer.Link link = MemoryServer.create().link();
+        restart(setup -> setup.client(
+                LockClient.open(MemoryLockProvider.on(link), LockOptions.parse("memory:?operation-timeout=5m"))));
+        CompletableFuture<Boolean> caller = Work.start(() -> app.calls.readCommitted(() -> {
+            for (int i = 0; i < 10; i++) {
+                way.lock(app, "item" + i, () -> {});
+            }
+            app.sell();
+            Work.afterCommit(() -> link.holdRequestsAfter(0));
+        }));
+        try {
+            Wait.until("the caller has returned", caller::isDone);
+            assertThat(link.requestsSeen()).isGreaterThanOrEqualTo(10);
+        } finally {
+            link.deliver();
+        }
+        caller.join();
+        assertSold(1);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void aTransactionAwareCacheEvictsUnderTheLock(Way way) throws Exception {
         List<Boolean> freeAtEviction = new ArrayList<>();
         Cache cache = new TransactionAwareCacheDecorator(new ConcurrentMapCache("stock") {
             @Override
@@ -280,20 +365,31 @@ abstract class KeptLocksContract extends TwoInstances {
                 Work.unchecked(() -> freeAtEviction.add(isFree("item")));
             }
         });
-        app.calls.write(() -> app.run(() -> cache.evict(1)));
+        app.calls.write(() -> way.lock(app, () -> cache.evict(1)));
         assertThat(freeAtEviction).containsExactly(false);
         assertSold(0);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void lockAtMostForEndsTheHoldAndTheTransaction(boolean afterUnlock) throws Exception {
+    void lockAtMostForReleasesTheLockAndTheTransactionsCommit(boolean afterUnlock) throws Exception {
+        app.calls.write(() -> {
+            SimpleLock task = startTask(ofMillis(500));
+            if (afterUnlock) {
+                task.unlock();
+            }
+            Wait.until("the lock is free", () -> isFree("item"));
+            app.calls.separately(app::sell);
+            app.sell();
+        });
+        assertSold(2);
+    }
+
+    @Test
+    void lockAtMostForDoesNotGiveUpTheLockOfEarlierWork() throws Exception {
         assertThatThrownBy(() -> app.calls.write(() -> {
-                    SimpleLock task = startTask(ofMillis(500));
-                    app.sell();
-                    if (afterUnlock) {
-                        task.unlock();
-                    }
+                    app.run(app::sell);
+                    startTask(ofMillis(500)).unlock();
                     Wait.until("the lock is free", () -> isFree("item"));
                 }))
                 .isInstanceOf(LeaseLostException.class);
@@ -318,11 +414,12 @@ abstract class KeptLocksContract extends TwoInstances {
         assertSold(3);
     }
 
-    @Test
-    void aClosingClientWaitsForTheCommit() throws Exception {
+    @ParameterizedTest
+    @EnumSource
+    void aClosingClientWaitsForTheCommit(Way way) throws Exception {
         List<CompletableFuture<Boolean>> closing = new ArrayList<>();
         app.calls.write(() -> {
-            app.run(app::sell);
+            way.lock(app, app::sell);
             closing.add(Work.start(app.locks::close));
             Wait.until("the client is closing", () -> app.locks.toString().contains("closed"));
             assertThat(isFree("item")).isFalse();

@@ -45,6 +45,13 @@ abstract class TwoInstances {
         Work.elsewhere(() -> rival.calls.locked(rival::sell));
     }
 
+    /** Makes the server lose the lock, without the holder's knowledge. */
+    void revoke() throws InterruptedException {
+        String holder =
+                rival.locks.inspect("item").orElseThrow().holder().orElseThrow().id();
+        assertThat(rival.locks.revoke("item", holder)).isTrue();
+    }
+
     /** Returns whether the servers show no holder of the lock. */
     boolean isFree(String name) throws InterruptedException {
         return rival.locks.inspect(name).orElseThrow().holder().isEmpty();

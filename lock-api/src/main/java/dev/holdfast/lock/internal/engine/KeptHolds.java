@@ -44,10 +44,19 @@ public final class KeptHolds {
                 : engine.client().table().exclusiveHold(request.name());
         return held != null
                         && !Deadlines.hasPassed(engine.config().time(), held.minimumHoldUntil())
-                        && engine.client().table().reenterable(request, engine.ownerOf(request, thread)) == null
                         && held.isOnlyKeptFor(thread)
                 ? OptionalLong.of(held.minimumHoldUntil())
                 : OptionalLong.empty();
+    }
+
+    /** Returns whether a transaction of the current thread would keep the lock. */
+    public boolean wouldKeep(RequestSpec request) {
+        HoldKeeper known = keeper;
+        return known != null && canBeKept(request) && known.wouldKeep(request.name());
+    }
+
+    private static boolean canBeKept(RequestSpec request) {
+        return !request.shared() && request.permits() <= 1 && !request.ignoresTransactions();
     }
 
     /** Does the same as {@link #deliver(List, List)} for one lease. */
@@ -90,7 +99,7 @@ public final class KeptHolds {
         if (handle.isTakeover()) {
             requireSuitableLease(request, handle.lock());
         }
-        if (request.shared() || request.permits() > 1 || request.ignoresTransactions()) {
+        if (!canBeKept(request)) {
             return false;
         }
         if (!(request.explicitOwner() instanceof ThreadOwner owner)) {
@@ -138,8 +147,23 @@ public final class KeptHolds {
         }
 
         @Override
+        public boolean isPlainLeaseOfCurrentThread() {
+            return handle.isPlainLeaseOfCurrentThread();
+        }
+
+        @Override
+        public boolean hasEndedWork() {
+            return handle.isReleased() && (handle.beginsHold() || handle.isTakeover());
+        }
+
+        @Override
         public boolean isReleased() {
             return handle.lock().wasReleased();
+        }
+
+        @Override
+        public Lease lease() {
+            return engine.leaseOf(handle);
         }
 
         @Override

@@ -69,7 +69,7 @@ record OpenBackend(
                         cleanup,
                         releaser,
                         gaps),
-                new LeaseConfirmer(config, renewer),
+                new LeaseConfirmer(config, renewer, backend.renewsOnSharedPool()),
                 new Shutdown(config, backend, client, releaser, cleanup));
     }
 }

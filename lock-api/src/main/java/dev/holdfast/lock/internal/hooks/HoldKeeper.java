@@ -27,8 +27,20 @@ public interface HoldKeeper extends LockListener {
         /** Returns whether the current thread is inside the lease's body or {@code Lock} view. */
         boolean coversCurrentThread();
 
-        /** Returns whether all leases of the hold have been released. */
+        /**
+         * Returns whether the current thread has acquired the lease outside a body or view, and still holds it. A fixed
+         * lease does not count, nor does one with a loss listener.
+         */
+        boolean isPlainLeaseOfCurrentThread();
+
+        /** Returns whether the lease is released, and did not just reenter the lock under other work. */
+        boolean hasEndedWork();
+
+        /** Returns whether the hold was released, by its last lease or at the limit of {@link Lease#closeWithin}. */
         boolean isReleased();
+
+        /** Returns the lease, in order to check it. Only the application may release it. */
+        Lease lease();
 
         /**
          * Returns a further lease of the hold for the current thread. While only such leases remain, that thread's next
@@ -38,6 +50,9 @@ public interface HoldKeeper extends LockListener {
          */
         Lease keep(String reason);
     }
+
+    /** Returns whether a transaction of the current thread would keep this lock. */
+    boolean wouldKeep(String name);
 
     /** Runs before a call returns, with its new holds. If this method throws, the call fails and holds nothing. */
     void granted(List<Offer> holds);

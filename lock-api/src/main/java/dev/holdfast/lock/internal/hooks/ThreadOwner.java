@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.hooks;
 
 import dev.holdfast.lock.LockRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An {@linkplain LockRequest#owner owner} that acts for a thread during part of its hold. The
@@ -19,11 +20,11 @@ public interface ThreadOwner {
     boolean actsFor(Thread thread);
 
     /**
-     * Returns whether this owner's work has ended, and only a transaction of the thread keeps its lease. Any blocking
-     * request of that thread then takes the hold over. The client asks in the same way as for {@link #actsFor}.
+     * Returns why the lock is still held if this owner's work has ended and only a transaction keeps its leases, or else
+     * null. Any blocking request of that thread then takes the hold over. The client asks as for {@link #actsFor}.
      */
-    default boolean isOnlyKeptFor(Thread thread) {
-        return false;
+    default @Nullable String keptBecause() {
+        return null;
     }
 
     /**

@@ -139,10 +139,14 @@ final class MethodBody extends MethodVisitor {
         }
     }
 
-    /** Counts a lambda or a method reference as a call, if it captures an object of the class. */
+    /**
+     * Counts a lambda or a method reference as a call, if it captures an object of the class. JobRunr only reads its
+     * lambdas, and calls the bean later.
+     */
     @Override
     public void visitInvokeDynamicInsn(String method, String descriptor, Handle factory, Object... arguments) {
         if (descriptor.startsWith("(L" + owner + ";")
+                && !descriptor.contains(")Lorg/jobrunr/")
                 && arguments.length > 1
                 && arguments[1] instanceof Handle target) {
             calls.add(new Call(

@@ -22,6 +22,8 @@ public class CallOwner implements ThreadOwner {
     /** Null until the call has its locks. */
     private volatile @Nullable ThreadScopes scopes;
 
+    private volatile boolean reentersThreadsHold;
+
     private Consumer<String> whenGranted = name -> {};
 
     protected CallOwner(LockedMethod method, LockRequest request) {
@@ -42,6 +44,7 @@ public class CallOwner implements ThreadOwner {
         ThreadScopes entered = scopes;
         if (entered == null) {
             requireSafeUnderThreadsHold();
+            reentersThreadsHold = true;
             return true;
         }
         String name = request.name();
@@ -58,9 +61,15 @@ public class CallOwner implements ThreadOwner {
     }
 
     @Override
-    public final boolean isOnlyKeptFor(Thread thread) {
+    public final @Nullable String keptBecause() {
         ThreadScopes entered = scopes;
-        return thread.equals(caller) && entered != null && entered.isOnlyKept(client, request.name(), this);
+        LockScope kept = entered == null ? null : entered.onlyKept(client, request.name(), this);
+        return kept == null ? null : kept.keptBecause();
+    }
+
+    /** Returns whether the call runs inside other work of its thread, which has the lock from the client. */
+    final boolean reentersThreadsHold() {
+        return reentersThreadsHold;
     }
 
     /** Sets the check of the lock's name for a call that begins a new hold. */

@@ -1,6 +1,7 @@
 package dev.holdfast.spring.internal.scope;
 
 import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseState;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -42,9 +43,10 @@ final class LeaseWatch {
 
     private void read(Lease lease) {
         long expiryNanos = System.nanoTime() + lease.remaining().toNanos();
-        if (!lease.isHeld()) {
+        LeaseState state = lease.state();
+        if (state == LeaseState.LOST) {
             lost = lease;
-        } else if (earliest == null || expiryNanos - earliestExpiryNanos < 0) {
+        } else if (state == LeaseState.HELD && (earliest == null || expiryNanos - earliestExpiryNanos < 0)) {
             earliest = lease;
             earliestExpiryNanos = expiryNanos;
         }

@@ -14,9 +14,8 @@ public record SharedPermit(Lease lease, int permits, AtomicInteger users) {
         return users.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
     }
 
-    void release() {
-        if (users.decrementAndGet() == 0) {
-            lease.close();
-        }
+    /** Removes a user, and returns whether the caller must release the lease. */
+    boolean leave() {
+        return users.decrementAndGet() == 0;
     }
 }

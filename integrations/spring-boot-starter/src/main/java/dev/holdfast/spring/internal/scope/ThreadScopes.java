@@ -44,7 +44,10 @@ public final class ThreadScopes {
     }
 
     synchronized void remove(LockScope scope) {
-        Map<String, Deque<LockScope>> byName = Objects.requireNonNull(holders.get(scope.client()));
+        Map<String, Deque<LockScope>> byName = holders.get(scope.client());
+        if (byName == null) {
+            return; // The scope of a lock from the client is not listed.
+        }
         for (String name : scope.names()) {
             byName.computeIfPresent(name, (key, scopes) -> scopes.remove(scope) && scopes.isEmpty() ? null : scopes);
         }
@@ -71,12 +74,12 @@ public final class ThreadScopes {
                         .map(Deque::getFirst));
     }
 
-    /** Returns whether a transaction keeps the lock for this owner, although its method and its future have ended. */
-    synchronized boolean isOnlyKept(LockClient client, String name, Object owner) {
+    /** Returns the owner's scope of the lock if its method and its future have ended, so that only transactions keep it. */
+    synchronized @Nullable LockScope onlyKept(LockClient client, String name, Object owner) {
         return holding(client, name)
                 .filter(scope ->
                         owner.equals(scope.owner(name)) && !running.contains(scope) && !scope.hasPendingFuture())
-                .isPresent();
+                .orElse(null);
     }
 
     /** Returns a scope like {@link #holding(LockClient, String)}, for any client. */

@@ -35,11 +35,7 @@ final class Readers {
         }
         for (LockAttempt reader : readers) {
             HeldLock lock = reader.heldLock();
-            if (lock == null) {
-                continue;
-            }
-            LeaseHandle handle =
-                    owner == null ? null : lock.reenter(owner, attempt.caller().thread());
+            LeaseHandle handle = lock != null && lock.isHeldBy(owner) ? lock.enter(attempt.caller()) : null;
             if (handle != null) {
                 return new Admission.Reentered(handle);
             }

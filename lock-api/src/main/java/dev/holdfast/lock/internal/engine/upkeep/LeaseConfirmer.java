@@ -22,19 +22,21 @@ public final class LeaseConfirmer {
     private static final long MAX_WAIT = Duration.ofSeconds(1).toNanos();
 
     // A backend on the application's pool gets no connection while the waiting transactions hold them all. After one
-    // long wait in vain, the waits are therefore short for a while.
+    // long wait in vain, its waits are therefore short for a while.
     private static final long SHORT_WAIT = Duration.ofMillis(50).toNanos();
     private static final long SHORT_WAITS_FOR = Duration.ofSeconds(30).toNanos();
 
     private final TimeSource time;
     private final LeaseRenewer renewer;
     private final BoundedExecutor executor;
+    private final boolean onSharedPool;
 
     private volatile long shortWaitsUntil;
 
-    public LeaseConfirmer(EngineConfig config, LeaseRenewer renewer) {
+    public LeaseConfirmer(EngineConfig config, LeaseRenewer renewer, boolean onSharedPool) {
         this.time = config.time();
         this.renewer = renewer;
+        this.onSharedPool = onSharedPool;
         this.shortWaitsUntil = time.nanoTime();
         this.executor = new BoundedExecutor(time, THREADS);
     }
@@ -59,7 +61,7 @@ public final class LeaseConfirmer {
         }
         if (!answered.isDone()) {
             renewer.recordUnanswered(startedAt);
-            if (deadline - startedAt == MAX_WAIT) {
+            if (onSharedPool && deadline - startedAt == MAX_WAIT) {
                 shortWaitsUntil = deadline + SHORT_WAITS_FOR;
             }
         }

@@ -33,14 +33,16 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     private final LeaseServer server;
     private final LeaseSettings settings;
     private final TimeSource time;
+    private final boolean onSharedPool;
     private final LeaseTable table;
     private final Sweeper sweeper;
     private volatile boolean prepared;
 
-    private LeaseBackend(LeaseServer server, LeaseSettings settings, TimeSource time) {
+    private LeaseBackend(LeaseServer server, LeaseSettings settings, boolean onSharedPool, TimeSource time) {
         super(time, settings.pollInterval(), (settings.connections() - RENEWAL_CONNECTIONS) / 2);
         this.server = server;
         this.settings = settings;
+        this.onSharedPool = onSharedPool;
         this.time = time;
         this.table = new LeaseTable(settings.namespace(), settings.clockTokens());
         this.sweeper = new Sweeper(time, this::deleteIdleRows);
@@ -52,7 +54,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
         LeaseSettings table = settings.leaseTable().orElseThrow();
         LeaseServer server = new LeaseServer(source, settings, table.connections(), time);
         return Backends.open("MySQL", server::close, () -> {
-            LeaseBackend backend = new LeaseBackend(server, table, time);
+            LeaseBackend backend = new LeaseBackend(server, table, source.isBorrowed(), time);
             try {
                 backend.connect();
             } catch (BackendException e) {
@@ -212,6 +214,11 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     @Override
     public boolean shortensLeases() {
         return true;
+    }
+
+    @Override
+    public boolean renewsOnSharedPool() {
+        return onSharedPool;
     }
 
     @Override
