@@ -15,6 +15,7 @@ import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.spring.internal.transaction.ClientLocks;
 import dev.holdfast.spring.internal.transaction.StaleReads;
 import java.lang.management.ManagementFactory;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -562,6 +563,33 @@ class TransactionsTest {
             completion.join();
             assertThat(isLocked()).isTrue();
         });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"outer", "nested"})
+    void aNestedCallDoesNotHideAPendingFuture(String pending) {
+        CompletableFuture<String> outer = new CompletableFuture<>();
+        CompletableFuture<String> nested = new CompletableFuture<>();
+        orders.transaction(() -> {
+            var unused = service.async(() -> {
+                var unusedToo = service.async(() -> nested);
+                service.required(() -> {});
+                return outer;
+            });
+            (pending.equals("outer") ? nested : outer).complete("done");
+            try {
+                assertThatThrownBy(() -> service.async(() -> CompletableFuture.completedFuture("beside"))
+                                .join())
+                        .isInstanceOf(LockTimeoutException.class);
+                assertThatThrownBy(() -> client.acquire(LockRequest.of("x").waitUpTo(Duration.ZERO)))
+                        .isInstanceOf(LockTimeoutException.class);
+            } finally {
+                outer.complete("done");
+                nested.complete("done");
+            }
+            runWithClient("x", orders::insert);
+        });
+        assertThat(orders.rows()).isOne();
     }
 
     @Test

@@ -95,14 +95,18 @@ final class ScopeAcquisition {
                 method.requireSamePermits(
                         request, holder.owner(request.name()) instanceof SharedPermit held ? held.permits() : 1);
             }
-            if (holder != null
-                    && !holder.lease(request.name()).isShared()
-                    && !holder.awaitFuture(method.remainingWait(startedAt).toNanos())) {
-                if (method.skipIfBusy()) {
-                    return null;
+            while (holder != null
+                    && holder.hasPendingFuture()
+                    && !holder.lease(request.name()).isShared()) {
+                if (!holder.awaitFuture(method.remainingWait(startedAt).toNanos())) {
+                    if (method.skipIfBusy()) {
+                        return null;
+                    }
+                    throw new LockTimeoutException("Timed out waiting for " + request + ", which the future of an"
+                            + " earlier call in this transaction still needs; wait for that future, or raise waitUpTo");
                 }
-                throw new LockTimeoutException("Timed out waiting for " + request + ", which the future of an earlier"
-                        + " call in this transaction still needs; wait for that future, or raise waitUpTo");
+                // A call that was nested in that one can have a future too.
+                holder = thread.holding(method.client(), request.name()).orElse(null);
             }
             if (holder == null && method.isFenced()) {
                 // The fence is new even if the call takes over a lock that the transaction has from the client.

@@ -19,9 +19,13 @@ import org.jspecify.annotations.Nullable;
 public final class ThreadScopes {
     private static final ThreadLocal<@Nullable ThreadScopes> CURRENT = new ThreadLocal<>();
 
-    // All scopes are listed newest first.
+    /** Innermost first. */
     private final Deque<LockScope> running = new ArrayDeque<>();
-    private final Map<LockClient, Map<String, Deque<LockScope>>> holders = new HashMap<>();
+
+    private final Index holders = new Index();
+
+    /** The holders whose futures have not completed. The scope of a nested call is newer, and would hide them. */
+    private final Index pending = new Index();
 
     private ThreadScopes() {}
 
@@ -33,28 +37,25 @@ public final class ThreadScopes {
     synchronized void enter(LockScope scope) {
         CURRENT.set(this);
         running.push(scope);
-        Map<String, Deque<LockScope>> byName = holders.computeIfAbsent(scope.client(), client -> new HashMap<>());
-        for (String name : scope.names()) {
-            byName.computeIfAbsent(name, key -> new ArrayDeque<>(1)).push(scope);
-        }
+        holders.add(scope);
     }
 
     synchronized void exitMethod() {
         running.pop();
     }
 
+    synchronized void futureStarted(LockScope scope) {
+        pending.add(scope);
+    }
+
+    synchronized void futureEnded(LockScope scope) {
+        pending.remove(scope);
+    }
+
     synchronized void remove(LockScope scope) {
-        Map<String, Deque<LockScope>> byName = holders.get(scope.client());
-        if (byName == null) {
-            return; // The scope of a lock from the client is not listed.
-        }
-        for (String name : scope.names()) {
-            byName.computeIfPresent(name, (key, scopes) -> scopes.remove(scope) && scopes.isEmpty() ? null : scopes);
-        }
-        if (byName.isEmpty()) {
-            holders.remove(scope.client());
-        }
-        if (holders.isEmpty() && CURRENT.get() == this) {
+        holders.remove(scope);
+        pending.remove(scope);
+        if (holders.byClient.isEmpty() && CURRENT.get() == this) {
             CURRENT.remove();
         }
     }
@@ -64,14 +65,16 @@ public final class ThreadScopes {
         return List.copyOf(running);
     }
 
-    /** Returns the innermost running scope that holds the lock, or else the newest that a transaction keeps. */
+    /**
+     * Returns the innermost running scope that holds the lock. Otherwise returns one that a transaction keeps: the newest
+     * with a pending future, or else the newest.
+     */
     public synchronized Optional<LockScope> holding(LockClient client, String name) {
         return running.stream()
                 .filter(scope -> scope.client().equals(client) && scope.names().contains(name))
                 .findFirst()
-                .or(() -> Optional.ofNullable(
-                                holders.getOrDefault(client, Map.of()).get(name))
-                        .map(Deque::getFirst));
+                .or(() -> pending.newest(client, name))
+                .or(() -> holders.newest(client, name));
     }
 
     /** Returns the owner's scope of the lock if its method and its future have ended, so that only transactions keep it. */
@@ -87,8 +90,34 @@ public final class ThreadScopes {
         return running.stream()
                 .filter(scope -> scope.names().contains(name))
                 .findFirst()
-                .or(() -> holders.keySet().stream()
+                .or(() -> holders.byClient.keySet().stream()
                         .flatMap(client -> holding(client, name).stream())
                         .findFirst());
+    }
+
+    /** Finds scopes by their locks. */
+    private static final class Index {
+        final Map<LockClient, Map<String, Deque<LockScope>>> byClient = new HashMap<>();
+
+        void add(LockScope scope) {
+            Map<String, Deque<LockScope>> byName = byClient.computeIfAbsent(scope.client(), client -> new HashMap<>());
+            for (String name : scope.names()) {
+                byName.computeIfAbsent(name, key -> new ArrayDeque<>(1)).push(scope);
+            }
+        }
+
+        void remove(LockScope scope) {
+            byClient.computeIfPresent(scope.client(), (client, byName) -> {
+                for (String name : scope.names()) {
+                    byName.computeIfPresent(name, (key, all) -> all.remove(scope) && all.isEmpty() ? null : all);
+                }
+                return byName.isEmpty() ? null : byName;
+            });
+        }
+
+        Optional<LockScope> newest(LockClient client, String name) {
+            return Optional.ofNullable(byClient.getOrDefault(client, Map.of()).get(name))
+                    .map(Deque::getFirst);
+        }
     }
 }
