@@ -21,11 +21,18 @@ final class BatchJobs {
     private final StandardTypeLocator types = new StandardTypeLocator();
     private final Instance app;
 
-    BatchJobs(Instance app) {
+    /** Gives the step either Batch's default manager, which has no resource, or that of the database. */
+    BatchJobs(Instance app, boolean resourceless) {
         this.app = app;
         List.of("core", "core.job.builder", "core.job.parameters", "core.launch.support", "core.repository.support")
                 .forEach(name -> types.registerImport(BATCH + name));
-        List.of("core.step.builder", "core.step.tasklet", "item", "infrastructure.item")
+        List.of(
+                        "core.step.builder",
+                        "core.step.tasklet",
+                        "item",
+                        "infrastructure.item",
+                        "support.transaction",
+                        "infrastructure.support.transaction")
                 .forEach(name -> types.registerImport(BATCH + name));
         variables.setTypeLocator(types);
         variables.setVariable("source", app.source);
@@ -38,23 +45,24 @@ final class BatchJobs {
                 "#factory.setTransactionManager(#manager)",
                 "#factory.afterPropertiesSet()",
                 "#jobs = #factory.getObject()",
+                "#stepManager = " + (resourceless ? "new ResourcelessTransactionManager()" : "#manager"),
                 "#launcher = new TaskExecutorJobLauncher()",
                 "#launcher.setJobRepository(#jobs)",
                 "#launcher.setTaskExecutor(new org.springframework.core.task.SyncTaskExecutor())");
     }
 
-    /** Starts or restarts the job. Its step does the work once, as a tasklet or as the writer of a chunk. */
+    /** Starts or restarts the job. Its step does the work once as a tasklet, or for each of two chunks. */
     void launch(boolean chunk, Work work) {
         AtomicInteger reads = new AtomicInteger();
-        implement("ItemReader", () -> reads.getAndIncrement() == 0 ? "item" : null);
+        implement("ItemReader", () -> reads.getAndIncrement() < 2 ? "item" : null);
         for (String type : List.of("ItemWriter", "Tasklet")) {
             implement(type, () -> {
                 work.run();
                 return null;
             });
         }
-        String chunks = BATCH_6 ? "chunk(1).transactionManager(#manager)" : "chunk(1, #manager)";
-        String step = chunk ? chunks + ".reader(#ItemReader).writer(#ItemWriter)" : "tasklet(#Tasklet, #manager)";
+        String chunks = BATCH_6 ? "chunk(1).transactionManager(#stepManager)" : "chunk(1, #stepManager)";
+        String step = chunk ? chunks + ".reader(#ItemReader).writer(#ItemWriter)" : "tasklet(#Tasklet, #stepManager)";
         run(
                 "#step = new StepBuilder('step', #jobs)." + step + ".build()",
                 "#launcher.run(new JobBuilder('job', #jobs).start(#step).build(),"

@@ -14,6 +14,7 @@ import dev.holdfast.spring.CurrentLock;
 import dev.holdfast.spring.DistributedLock;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.jobrunr.configuration.JobRunr;
@@ -47,7 +48,7 @@ class JobFrameworksIT extends TwoInstances {
     @ParameterizedTest
     @CsvSource({"ANNOTATION,false", "ANNOTATION,true", "CLIENT,false", "CLIENT,true"})
     void aBatchJobThatLosesItsLeaseFailsAndCanRestart(Way way, boolean chunk) throws Exception {
-        BatchJobs jobs = new BatchJobs(app);
+        BatchJobs jobs = new BatchJobs(app, false);
         Throwable failure = catchThrowable(() -> way.lock(
                 app,
                 () -> jobs.launch(chunk, () -> {
@@ -60,7 +61,27 @@ class JobFrameworksIT extends TwoInstances {
 
         way.lock(app, () -> jobs.launch(chunk, app::sell));
         assertThat(jobs.statuses()).containsExactly("FAILED", "COMPLETED");
-        assertSold(1);
+        assertSold(chunk ? 2 : 1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ANNOTATION,false", "ANNOTATION,true", "CLIENT,false", "CLIENT,true"})
+    void aBatchStepWithoutADatabaseTransactionStopsToo(Way way, boolean chunk) throws Exception {
+        BatchJobs jobs = new BatchJobs(app, true);
+        AtomicInteger runs = new AtomicInteger();
+        Throwable failure = catchThrowable(() -> way.lock(
+                app,
+                () -> jobs.launch(chunk, () -> {
+                    if (runs.getAndIncrement() == 0) {
+                        revoke();
+                    }
+                })));
+        assertThat(jobs.statuses()).containsExactly("FAILED");
+        assertThat(runs).hasValue(1);
+        assertThat(failure).isInstanceOf(LeaseLostException.class);
+
+        way.lock(app, () -> jobs.launch(chunk, () -> {}));
+        assertThat(jobs.statuses()).containsExactly("FAILED", "COMPLETED");
     }
 
     static class Reminders {
