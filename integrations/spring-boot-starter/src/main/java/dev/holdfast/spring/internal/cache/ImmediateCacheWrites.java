@@ -55,11 +55,13 @@ public final class ImmediateCacheWrites implements BeanPostProcessor {
     }
 
     private static void replaceWriter(DirectFieldAccessor manager) {
-        RedisCacheWriter writer = (RedisCacheWriter) read(manager, WRITER);
-        // An application's own writer has other fields.
-        boolean builtIn = writer.getClass().getName().startsWith("org.springframework.data.redis.");
+        // A mock has no writer, and an application's own writer has other fields.
+        if (!(manager.getPropertyValue(WRITER) instanceof RedisCacheWriter writer)
+                || !writer.getClass().getName().startsWith("org.springframework.data.redis.")) {
+            return;
+        }
         DirectFieldAccessor fields = new DirectFieldAccessor(writer);
-        if (builtIn && writer.supportsAsyncRetrieve() && (Boolean) read(fields, IN_BACKGROUND)) {
+        if (writer.supportsAsyncRetrieve() && (Boolean) read(fields, IN_BACKGROUND)) {
             RedisCacheWriter immediate =
                     writer.withStatisticsCollector((CacheStatisticsCollector) read(fields, STATISTICS));
             new DirectFieldAccessor(immediate).setPropertyValue(IN_BACKGROUND, false);

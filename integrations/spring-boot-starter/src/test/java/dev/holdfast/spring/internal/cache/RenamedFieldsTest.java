@@ -14,6 +14,7 @@ import org.springframework.boot.SpringBootVersion;
 import org.springframework.core.OverridingClassLoader;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.objenesis.SpringObjenesis;
 
 /** Starts a cache manager on a copy of Spring Data Redis in which one private field has another name. */
 class RenamedFieldsTest {
@@ -51,6 +52,13 @@ class RenamedFieldsTest {
     @Test
     void theUnchangedLibraryStarts() {
         assertThatCode(() -> startRenaming("noSuchField")).doesNotThrowAnyException();
+    }
+
+    @Test
+    void aMockedManagerStarts() {
+        Object mock = new SpringObjenesis().newInstance(RedisCacheManager.class);
+        assertThat(new ImmediateCacheWrites().postProcessBeforeInitialization(mock, "caches"))
+                .isSameAs(mock);
     }
 
     @ParameterizedTest
