@@ -170,7 +170,7 @@ class HoldKeeperTest extends VirtualTimeTestBase {
                 time.sleep(ms(400));
                 assertThat(isHeld()).isFalse();
                 assertThat(kept).singleElement().extracting(Lease::state).isEqualTo(LeaseState.RELEASED);
-                assertThat(warnings).isEmpty();
+                assertThat(warnings).singleElement().asString().contains("released at its time limit");
             }
         });
     }

@@ -46,7 +46,7 @@ final class TaskLease {
             if (retries.repeat(task.extensions::isAnyTaken) || retries.repeatsDelayedStart(main.name(), minimum)) {
                 return Optional.empty();
             }
-            // A lease with a listener fails no transaction that begins under it, and neither does a lock of ShedLock.
+            // The listener exempts this lease from the check of plain leases before a commit.
             main.onLost(loss -> {});
             task.leases.add(main);
             started = true;
