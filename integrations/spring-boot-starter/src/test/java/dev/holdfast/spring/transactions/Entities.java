@@ -48,6 +48,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.hibernate.annotations.DynamicUpdate;
 import org.hibernate.annotations.Filter;
 import org.hibernate.annotations.FilterDef;
@@ -315,6 +316,45 @@ final class Entities {
         long id = 1;
 
         boolean deleted = true;
+    }
+
+    /** Only one test uses this class, so its rows are not deleted. */
+    @Entity(name = "bundle")
+    static class Bundle {
+        @Id
+        long id = 1;
+
+        @ElementCollection
+        @Convert(converter = SerialNumber.class)
+        Set<Serial> serials = new HashSet<>();
+    }
+
+    /** Counts the calls of {@code equals}. */
+    record Serial(int number) {
+        static final AtomicInteger COMPARISONS = new AtomicInteger();
+
+        @Override
+        public boolean equals(Object other) {
+            COMPARISONS.incrementAndGet();
+            return other instanceof Serial serial && number == serial.number;
+        }
+
+        @Override
+        public int hashCode() {
+            return number;
+        }
+    }
+
+    public static class SerialNumber implements AttributeConverter<Serial, Integer> {
+        @Override
+        public Integer convertToDatabaseColumn(Serial serial) {
+            return serial.number();
+        }
+
+        @Override
+        public Serial convertToEntityAttribute(Integer number) {
+            return new Serial(number);
+        }
     }
 
     /** Only the test of the warning uses this class, because each class gets one warning. */

@@ -50,12 +50,21 @@ abstract class EntityFixture {
     Instance rival;
     EntityManager jpa;
     ItemRepository items;
-    private EntityManagerFactory factory;
+    EntityManagerFactory factory;
 
     @EnableJpaRepositories(basePackageClasses = ItemRepository.class)
     static class Repositories {}
 
     abstract Database startDatabase();
+
+    /** Returns the classes whose nested classes are further entities. Their rows stay from test to test. */
+    List<Class<?>> entityHolders() {
+        return List.of();
+    }
+
+    Map<String, Object> jpaProperties() {
+        return Map.of();
+    }
 
     @BeforeAll
     void start() {
@@ -83,14 +92,17 @@ abstract class EntityFixture {
         var unit = new LocalContainerEntityManagerFactoryBean();
         unit.setDataSource(instance.source);
         unit.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
-        unit.setManagedTypes(PersistenceManagedTypes.of(Stream.of(Entities.class.getDeclaredClasses())
-                .map(Class::getName)
-                .toArray(String[]::new)));
+        unit.setManagedTypes(
+                PersistenceManagedTypes.of(Stream.concat(Stream.of(Entities.class), entityHolders().stream())
+                        .flatMap(holder -> Stream.of(holder.getDeclaredClasses()))
+                        .map(Class::getName)
+                        .toArray(String[]::new)));
         unit.setJpaPropertyMap(Map.of(
                 "hibernate.hbm2ddl.auto", "create-only",
                 "hibernate.hbm2ddl.halt_on_error", "true",
                 "hibernate.hbm2ddl.default_constraint_mode", "NO_CONSTRAINT",
                 "hibernate.session_factory.statement_inspector", counter));
+        unit.setJpaPropertyMap(jpaProperties());
         instance.context.registerBean("entityManagerFactory", LocalContainerEntityManagerFactoryBean.class, () -> unit);
         instance.context.registerBean(
                 "transactionManager",
@@ -191,9 +203,9 @@ abstract class EntityFixture {
         Work.elsewhere(() -> rival.calls.locked(rival::sell));
     }
 
-    void rivalRuns(String sql) throws Exception {
-        Work.elsewhere(() ->
-                rival.calls.locked(() -> assertThat(rival.jdbc.update(sql)).isPositive()));
+    void rivalRuns(String sql, Object... parameters) throws Exception {
+        Work.elsewhere(() -> rival.calls.locked(
+                () -> assertThat(rival.jdbc.update(sql, parameters)).isPositive()));
     }
 
     int count(String rows) {

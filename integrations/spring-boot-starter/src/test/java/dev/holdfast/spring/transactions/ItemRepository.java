@@ -36,6 +36,11 @@ public interface ItemRepository extends JpaRepository<Item, Long> {
     @Query("SELECT i FROM item i")
     Stock findStock();
 
+    /** Stands for a query of a custom fragment, which can return entities of any class. */
+    default <T> List<T> returning(List<T> results) {
+        return results;
+    }
+
     @Modifying(clearAutomatically = true)
     @Query("UPDATE item SET stock = stock - 1")
     void decrement();

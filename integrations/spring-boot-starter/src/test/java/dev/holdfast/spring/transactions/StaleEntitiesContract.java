@@ -8,6 +8,7 @@ import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.testing.LoggedWarnings;
 import dev.holdfast.lock.testing.Wait;
 import dev.holdfast.spring.DistributedLock;
+import dev.holdfast.spring.transactions.Entities.Bundle;
 import dev.holdfast.spring.transactions.Entities.Card;
 import dev.holdfast.spring.transactions.Entities.Code;
 import dev.holdfast.spring.transactions.Entities.Customer;
@@ -19,6 +20,7 @@ import dev.holdfast.spring.transactions.Entities.Payment;
 import dev.holdfast.spring.transactions.Entities.Regular;
 import dev.holdfast.spring.transactions.Entities.Sale;
 import dev.holdfast.spring.transactions.Entities.Seat;
+import dev.holdfast.spring.transactions.Entities.Serial;
 import dev.holdfast.spring.transactions.Entities.Ticket;
 import dev.holdfast.spring.transactions.Entities.Voucher;
 import jakarta.persistence.OptimisticLockException;
@@ -26,6 +28,7 @@ import java.lang.ref.WeakReference;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import java.util.stream.Stream;
@@ -45,11 +48,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** An entity from before the lock is refused if its row has changed, and is otherwise left alone. */
 abstract class StaleEntitiesContract extends EntityFixture {
-    /** A way to run work. */
-    interface Around {
-        void run(Work work) throws Exception;
-    }
-
     private void sell() {
         item().stock--;
     }
@@ -415,25 +413,34 @@ abstract class StaleEntitiesContract extends EntityFixture {
         assertThat(count("sale")).isZero();
     }
 
-    @Test
-    void aNewCopyDoesNotExcuseADecisionOnTheOldOne() throws Exception {
-        assertRefused(
-                Item.class,
-                "stock",
-                () -> withStaleItem(() -> locked(() -> {
-                    if (item().stock == 10) {
-                        items.decrement();
-                    }
-                    assertThat(item().stock).isEqualTo(8);
-                })));
-        assertThat(rival.stock()).isEqualTo(9);
+    @ParameterizedTest
+    @MethodSource("repositoryQueries")
+    void aStaleFindThrowsBeforeTheMethodCanActOnIt(IntSupplier stock) throws Exception {
+        List<Integer> sentToAnotherSystem = new ArrayList<>();
+        for (IntSupplier find : List.of(stock, () -> item().stock)) {
+            assertRefused(
+                    Item.class,
+                    "stock",
+                    () -> withStaleItem(() -> locked(() -> sentToAnotherSystem.add(find.getAsInt()))));
+        }
+        assertThat(sentToAnotherSystem).isEmpty();
     }
 
     @Test
-    void aCaughtRefusalStillRollsBack() {
+    void aCaughtRefusalOfAFindStillRollsBack() {
         assertThatThrownBy(() -> withStaleItem(() -> locked(() -> {
                     insertSale("mine");
-                    sell();
+                    assertThatThrownBy(items::findNatively).isInstanceOf(ObjectOptimisticLockingFailureException.class);
+                })))
+                .isInstanceOf(UnexpectedRollbackException.class);
+        assertThat(count("sale")).isZero();
+    }
+
+    @Test
+    void aCaughtRefusalOfAFlushStillRollsBack() {
+        assertThatThrownBy(() -> withStaleItem(() -> locked(() -> {
+                    insertSale("mine");
+                    jpa.getReference(Item.class, 1L).stock--;
                     assertThatThrownBy(jpa::flush).isInstanceOf(OptimisticLockException.class);
                     jpa.clear();
                 })))
@@ -482,8 +489,7 @@ abstract class StaleEntitiesContract extends EntityFixture {
     @Test
     void aRefreshMakesAStaleEntityCurrent() throws Exception {
         withStaleItem(() -> locked(() -> {
-            Item item = items.findByIdLessThan(2);
-            jpa.refresh(item);
+            jpa.refresh(jpa.getReference(Item.class, 1L));
             sell();
         }));
         request(() -> {
@@ -497,15 +503,25 @@ abstract class StaleEntitiesContract extends EntityFixture {
         assertThat(rival.stock()).isEqualTo(6);
     }
 
-    @Test
-    void aRefreshOfTheFoundEntityAlsoSettlesThoseThatItRefersTo() throws Exception {
-        saveCustomer();
-        withStaleItem(() -> locked(() -> {
-            Customer customer = jpa.find(Customer.class, 1L);
-            jpa.refresh(customer);
-            customer.note = "mine";
-        }));
-        assertThat(count("customer WHERE note = 'mine'")).isOne();
+    @ParameterizedTest
+    @ValueSource(strings = {"nothing", "a reference", "a loaded proxy", "the entity"})
+    void aRefreshOfAReferenceWorksWhateverTheSessionHas(String before) throws Exception {
+        request(() -> {
+            seat();
+            switch (before) {
+                case "a reference" -> jpa.getReference(Item.class, 1L);
+                case "a loaded proxy" -> jpa.getReference(Item.class, 1L).getStock();
+                case "the entity" -> item();
+                default -> {}
+            }
+            rivalSells();
+            locked(() -> {
+                Item item = jpa.getReference(Item.class, 1L);
+                jpa.refresh(item);
+                insertSale("of " + item.getStock() + " and " + item().getStock());
+            });
+        });
+        assertThat(count("sale WHERE note = 'of 9 and 9'")).isOne();
     }
 
     @Test
@@ -750,9 +766,10 @@ abstract class StaleEntitiesContract extends EntityFixture {
             request(() -> {
                 locked(find);
                 locked(() -> {});
-                locked(() -> jpa.refresh(jpa.find(Notice.class, 1L)));
+                locked(() -> jpa.refresh(jpa.getReference(Notice.class, 1L)));
                 assertThat(warnings.messages()).isEmpty();
-                locked(find);
+                locked(() -> jpa.refresh(jpa.find(Notice.class, 1L)));
+                assertThat(warnings.messages()).hasSize(1);
                 locked(find);
             });
             assertThat(warnings.messages())
@@ -763,14 +780,87 @@ abstract class StaleEntitiesContract extends EntityFixture {
     }
 
     @Test
-    void allEmbeddedValuesShareOneQuery() throws Exception {
+    void allColumnsShareOneQuery() throws Exception {
         saveCustomer();
         request(() -> {
             Customer customer = customer();
             queries.set(0);
             locked(() -> customer.note = "mine");
-            assertThat(queries).hasValue(2);
+            assertThat(queries).hasValue(1);
         });
+    }
+
+    @Test
+    void theResultsOfAQueryAndTheirCollectionsAreComparedTogether() throws Exception {
+        insertItems(300);
+        request(() -> {
+            items.findAll().forEach(item -> assertThat(item.sales).isEmpty());
+            queries.set(0);
+            locked(() -> items.findAll().forEach(item -> item.stock--));
+            assertThat(queries).as("the query, the items and their sales").hasValue(3);
+
+            rivalRuns("INSERT INTO sale (item_id) VALUES (299)");
+            assertRefused(Item.class, "sales", () -> locked(items::findAll));
+        });
+        assertThat(count("item WHERE stock = 9")).isEqualTo(300);
+    }
+
+    @Tag("full")
+    @Test
+    void aQueryComparesAtMost500Entities() throws Exception {
+        insertItems(1001);
+        request(() -> {
+            items.findAll();
+            queries.set(0);
+            locked(items::findAll);
+            assertThat(queries).hasValue(1 + 3);
+
+            rivalRuns("UPDATE item SET stock = 0 WHERE id = 1001");
+            assertRefused(Item.class, "stock", () -> locked(items::findAll));
+        });
+    }
+
+    @Tag("full")
+    @Test
+    void aFindOfAParentCostsThreeQueriesForAnyNumberOfChildren() throws Exception {
+        for (int i = 0; i < 300; i++) {
+            insertSale("open");
+        }
+        caller(() -> {
+            List<Sale> sales = List.copyOf(item().sales);
+            queries.set(0);
+            for (Sale sale : sales) {
+                app.calls.locked(List.of("sale:" + sale.id), this::item);
+            }
+            assertThat(queries).hasValue(3 * 300);
+        });
+    }
+
+    @Test
+    void aSetIsComparedInOnePass() throws Exception {
+        Bundle bundle = new Bundle();
+        new Random(1).ints(200).forEach(number -> bundle.serials.add(new Serial(number)));
+        request(() -> {
+            save(bundle);
+            Serial.COMPARISONS.set(0);
+            locked(() -> jpa.find(Bundle.class, 1L));
+            assertThat(Serial.COMPARISONS).hasValueBetween(200, 10 * 200);
+        });
+    }
+
+    @Test
+    void aDeleteIsComparedOnceHoweverManyQueriesFollow() throws Exception {
+        request(() -> {
+            Seat seat = seat();
+            queries.set(0);
+            locked(() -> {
+                jpa.remove(seat);
+                items.count();
+                items.count();
+            });
+            assertThat(queries).hasValue(1 + 2);
+        });
+        assertThat(count("seat")).isZero();
     }
 
     @Test

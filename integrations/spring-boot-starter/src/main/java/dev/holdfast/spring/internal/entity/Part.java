@@ -1,17 +1,18 @@
 package dev.holdfast.spring.internal.entity;
 
-import jakarta.persistence.EntityManager;
-import jakarta.persistence.FlushModeType;
 import java.sql.Blob;
 import java.sql.Clob;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
+import java.util.Objects;
 import org.hibernate.Hibernate;
+import org.hibernate.LockMode;
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.metamodel.mapping.AttributeMapping;
 import org.hibernate.metamodel.mapping.JdbcMapping;
+import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.EntityType;
 import org.hibernate.type.Type;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A loaded value that has no embedded values of its own, with the HQL path that reads it again. */
 record Part(String path, Type type, @Nullable Object loaded) {
-    /** Takes a value apart. */
+    /** Takes a value apart. Leaves out the formulas and read-only columns of an embeddable. */
     static List<Part> of(String path, Type type, @Nullable Object value) {
         if (value == LazyPropertyInitializer.UNFETCHED_PROPERTY) {
             return List.of();
@@ -30,10 +31,21 @@ record Part(String path, Type type, @Nullable Object loaded) {
         List<Part> parts = new ArrayList<>();
         String[] names = embedded.getPropertyNames();
         for (int i = 0; i < names.length; i++) {
-            Object inner = value == null ? null : embedded.getPropertyValue(value, i);
-            parts.addAll(of(path + "." + names[i], embedded.getSubtypes()[i], inner));
+            Type inner = embedded.getSubtypes()[i];
+            if (inner.isCollectionType() || inner.isComponentType() || isWritten(embedded, names[i])) {
+                parts.addAll(
+                        of(path + "." + names[i], inner, value == null ? null : embedded.getPropertyValue(value, i)));
+            }
         }
         return parts;
+    }
+
+    private static boolean isWritten(ComponentType embedded, String name) {
+        var attribute = embedded.getMappingModelPart()
+                .getEmbeddableTypeDescriptor()
+                .findAttributeMapping(name)
+                .getAttributeMetadata();
+        return attribute.isInsertable() || attribute.isUpdatable();
     }
 
     /** Returns the parts whose columns can be compared. Reading a large object's stream would use it up. */
@@ -52,55 +64,92 @@ record Part(String path, Type type, @Nullable Object loaded) {
         return type instanceof EntityType association && association.isOneToOne();
     }
 
-    /** Reads the parts of the entity with the alias {@code o}. The query neither flushes nor loads an entity. */
-    static List<Object[]> select(EntityManager session, List<Part> parts, String from, Object id, String order) {
-        String paths = parts.stream()
-                .map(part -> part.type.isEntityType() ? "id(" + part.path + ")" : part.path)
-                .collect(Collectors.joining(", "));
-        return session.createQuery("select " + paths + " from " + from + " where id(o) = ?1" + order, Object[].class)
-                .setParameter(1, id)
-                .setFlushMode(FlushModeType.COMMIT)
-                .getResultList();
+    /** Returns whether this is an association whose target's ID is not in one column of the referring row. */
+    boolean needsJoin(SessionImplementor session) {
+        return type instanceof EntityType association
+                && (association.isOneToOne()
+                        || !association.isReferenceToPrimaryKey()
+                        || target(session).getIdentifierType().isComponentType());
     }
 
-    static @Nullable Part firstChanged(List<Part> parts, Object[] row, SessionImplementor session) {
-        for (int i = 0; i < parts.size(); i++) {
-            if (!parts.get(i).matches(row[i], session)) {
-                return parts.get(i);
-            }
-        }
-        return null;
+    EntityPersister target(SessionImplementor session) {
+        return ((EntityType) type).getAssociatedEntityPersister(session.getFactory());
     }
 
-    /** Takes the value from the database, which for an association is the key. */
+    /** Takes the value from the database, which for an association is the target's ID. */
     boolean matches(@Nullable Object stored, SessionImplementor session) {
         if (isOneToOne(type)) {
             return stored == null
                     ? loaded == null || isDeleted(session)
                     : loaded != null || isInSession(stored, session);
         }
-        if (!type.isModified(stored, loaded, new boolean[] {true}, session)) {
-            return true;
+        if (type.isEntityType()) {
+            if (loaded == null || stored == null) {
+                return loaded == null && (stored == null || isHidden(stored, session));
+            }
+            return target(session).getIdentifierType().isEqual(stored, idOf(loaded, session), session.getFactory());
         }
-        return !type.isEntityType() && Rounding.couldStore(plain(loaded, session), plain(stored, session));
+        return !type.isModified(stored, loaded, new boolean[] {true}, session)
+                || Rounding.couldStore(plain(loaded, session), plain(stored, session));
+    }
+
+    /** Returns the hash code that a matching stored value usually has. */
+    int storedHash(SessionImplementor session) {
+        return Objects.hashCode(type.isEntityType() && loaded != null ? idOf(loaded, session) : loaded);
+    }
+
+    private Object idOf(Object entity, SessionImplementor session) {
+        Object id = session.getContextEntityIdentifier(entity);
+        return id != null ? id : target(session).getIdentifier(entity, session);
+    }
+
+    /** Returns whether a load skips the entity of this part's type with that ID. */
+    boolean isHidden(@Nullable Object id, SessionImplementor session) {
+        return id != null && type.isEntityType() && !RowQuery.finds(session, target(session), id);
     }
 
     /** Returns whether this part is an entity that the session itself has deleted. */
     boolean isDeleted(SessionImplementor session) {
-        if (!type.isEntityType() || loaded == null || !Hibernate.isInitialized(loaded)) {
+        Object entity = entity();
+        EntityEntry entry =
+                entity == null ? null : session.getPersistenceContextInternal().getEntry(entity);
+        return entity != null && (entry == null || entry.getStatus().isDeletedOrGone());
+    }
+
+    /** Returns whether this part is an entity that the current transaction has hidden, as by a flag for a soft delete. */
+    boolean isHiddenBySession(SessionImplementor session) {
+        Object entity = entity();
+        EntityEntry entry =
+                entity == null ? null : session.getPersistenceContextInternal().getEntry(entity);
+        return entry != null && entry.getLockMode() == LockMode.WRITE && isHidden(entry.getId(), session);
+    }
+
+    /** Returns whether this part is a child whose attribute {@code mappedBy} no longer refers to the parent with that ID. */
+    boolean hasLeft(Object parentId, @Nullable String mappedBy, SessionImplementor session) {
+        Object child = entity();
+        AttributeMapping reference = mappedBy == null ? null : target(session).findAttributeMapping(mappedBy);
+        if (child == null || reference == null) {
             return false;
         }
-        EntityEntry entry = session.getPersistenceContextInternal().getEntry(Hibernate.unproxy(loaded));
-        return entry == null || entry.getStatus().isDeletedOrGone();
+        // The attribute can be the parent or its ID.
+        Object parent = reference.getValue(child);
+        return parent == null
+                || !(parentId.equals(parent) || parentId.equals(session.getContextEntityIdentifier(parent)));
     }
 
     /** Returns whether the session has the entity of this part's type with that ID, as after its own insert. */
     boolean isInSession(@Nullable Object id, SessionImplementor session) {
         return id != null
-                && type instanceof EntityType entity
+                && type.isEntityType()
                 && session.getPersistenceContextInternal()
-                        .containsEntity(session.generateEntityKey(
-                                id, entity.getAssociatedEntityPersister(session.getFactory())));
+                        .containsEntity(session.generateEntityKey(id, target(session)));
+    }
+
+    /** Returns the entity behind this part, or null if the part is another value or an unloaded proxy. */
+    private @Nullable Object entity() {
+        return type.isEntityType() && loaded != null && Hibernate.isInitialized(loaded)
+                ? Hibernate.unproxy(loaded)
+                : null;
     }
 
     /** Returns the value as it is written, because a converted or JSON value may lack {@code equals}. */

@@ -1,5 +1,6 @@
 package dev.holdfast.spring.internal.entity;
 
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -42,17 +43,23 @@ public final class RepositoryResults implements BeanPostProcessor {
         return result;
     }
 
-    private static void found(@Nullable Object value, List<SessionWatch> watches) {
+    private static void found(@Nullable Object result, List<SessionWatch> watches) {
+        List<Object> values = new ArrayList<>();
+        collect(result, values);
+        watches.forEach(watch -> watch.found(values));
+    }
+
+    private static void collect(@Nullable Object value, List<Object> values) {
         if (value instanceof Optional<?> optional) {
-            found(optional.orElse(null), watches);
+            collect(optional.orElse(null), values);
         } else if (value instanceof Collection || value instanceof Streamable) {
-            ((Iterable<?>) value).forEach(each -> found(each, watches));
+            ((Iterable<?>) value).forEach(each -> collect(each, values));
         } else if (value instanceof Object[] row) {
-            found(Arrays.asList(row), watches);
+            collect(Arrays.asList(row), values);
         } else if (value instanceof TargetAware projection) {
-            found(projection.getTarget(), watches);
-        } else {
-            watches.forEach(watch -> watch.found(value));
+            collect(projection.getTarget(), values);
+        } else if (value != null) {
+            values.add(value);
         }
     }
 }

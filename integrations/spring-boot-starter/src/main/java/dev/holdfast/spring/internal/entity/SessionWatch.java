@@ -2,11 +2,14 @@ package dev.holdfast.spring.internal.entity;
 
 import dev.holdfast.spring.internal.entity.Conflicts.Use;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.hibernate.Hibernate;
 import org.hibernate.collection.spi.PersistentCollection;
@@ -38,6 +41,9 @@ final class SessionWatch {
     private final IdentityHashMap<Object, Long> currentUnder = new IdentityHashMap<>();
     private long lockCount;
 
+    /** The deleted entities that have been compared under the newest lock. */
+    private final Set<Object> deletesChecked = identitySet();
+
     SessionWatch(SessionImplementor session, Conflicts conflicts) {
         this.session = session;
         this.context = session.getPersistenceContextInternal();
@@ -46,26 +52,52 @@ final class SessionWatch {
 
     void locked(String name, BooleanSupplier held) {
         dropReleasedLocks();
+        deletesChecked.clear();
         locks.push(new Lock(name, ++lockCount, held));
     }
 
     /** Notes that the entity has been loaded, refreshed or inserted. */
     void current(Object entity) {
-        conflicts.refreshed(entity);
         if (currentUnder.size() > 2 * context.getNumberOfManagedEntities() + DETACHED_SLACK) {
             currentUnder.keySet().removeIf(each -> context.getEntry(each) == null);
         }
         currentUnder.put(entity, lockCount);
     }
 
-    /** Checks the result of a find or query, and the loaded entities that it refers to directly. Ignores other values. */
-    void found(@Nullable Object result) {
+    /** Checks the results of a find or query, and the loaded entities that they refer to directly. Ignores other values. */
+    void found(List<?> results) {
+        Lock lock = newestLock();
+        if (lock == null) {
+            return;
+        }
+        Set<Object> seen = identitySet();
+        List<Object> old = results.stream()
+                .flatMap(result -> withReferenced(result).stream())
+                .filter(entity -> isOlder(entity, lock) && seen.add(entity))
+                .toList();
+        List<StoredRow> rows =
+                old.stream().map(entity -> StoredRow.forFind(session, entity)).toList();
+        RowQuery.runTogether(
+                rows.stream().flatMap(row -> row.queries().stream()).toList());
+        // All are compared before the first is refused, so that one retry finds none of them in the cache.
+        List<Use> uses = new ArrayList<>();
+        for (int i = 0; i < old.size(); i++) {
+            String change = rows.get(i).change();
+            if (change == null) {
+                currentUnder.put(old.get(i), lockCount);
+            }
+            uses.add(use(old.get(i), lock, change));
+        }
+        uses.forEach(conflicts::found);
+    }
+
+    private List<Object> withReferenced(@Nullable Object result) {
         Object entity = loaded(result);
         EntityEntry entry = entity == null ? null : context.getEntry(entity);
         if (entity == null || entry == null) {
-            return;
+            return List.of();
         }
-        check(entity, entity);
+        List<Object> entities = new ArrayList<>(List.of(entity));
         Object[] state = StoredRow.loadedState(entity, entry);
         Type[] types = entry.getPersister().getPropertyTypes();
         for (int i = 0; i < state.length; i++) {
@@ -73,11 +105,12 @@ final class SessionWatch {
                 for (Object value : elements(state[i])) {
                     Object referenced = loaded(value);
                     if (referenced != null) {
-                        check(entity, referenced);
+                        entities.add(referenced);
                     }
                 }
             }
         }
+        return entities;
     }
 
     /** Returns the elements of a loaded collection, or else the value itself. */
@@ -91,52 +124,70 @@ final class SessionWatch {
         return value instanceof Collection<?> collection ? collection : List.of(value);
     }
 
-    private void check(Object result, Object entity) {
-        Lock lock = lockNewerThan(entity);
-        if (lock != null) {
-            String change = new StoredRow(session, entity).changeForFind();
-            if (change == null) {
-                currentUnder.put(entity, lockCount);
+    /** Checks the entity before an update to this state. */
+    void updating(Object entity, Object[] state) {
+        if (!deletesChecked.contains(entity)) {
+            writing(entity, state);
+        }
+    }
+
+    /** Checks the entity when a flush is planned. Each query can plan one, so the entity is compared only once. */
+    void deleting(Object entity) {
+        if (!deletesChecked.contains(entity) && writing(entity, null)) {
+            deletesChecked.add(entity);
+        }
+    }
+
+    /** Returns whether the entity needed a comparison. */
+    private boolean writing(Object entity, Object @Nullable [] state) {
+        Lock lock = newestLock();
+        if (lock == null || !isOlder(entity, lock)) {
+            return false;
+        }
+        conflicts.writing(
+                use(entity, lock, StoredRow.forWrite(session, entity, state).change()));
+        return true;
+    }
+
+    void writingElements(@Nullable Object owner, PersistentCollection<?> collection) {
+        Lock lock = newestLock();
+        if (owner != null && lock != null && isOlder(owner, lock)) {
+            StoredElements elements = StoredElements.of(session, collection);
+            if (elements != null && elements.haveOwnTable()) {
+                conflicts.writing(use(owner, lock, elements.differ() ? elements.attribute() : null));
             }
-            conflicts.found(result, entity, use(entity, lock, change));
-        }
-    }
-
-    /** Checks the entity before an update to this state, or before a delete if the state is null. */
-    void writing(@Nullable Object entity, Object @Nullable [] state) {
-        Lock lock = lockNewerThan(entity);
-        if (entity != null && lock != null) {
-            conflicts.used(use(entity, lock, new StoredRow(session, entity).changeForWrite(state)));
-        }
-    }
-
-    void writingElements(@Nullable Object owner, @Nullable PersistentCollection<?> collection) {
-        Lock lock = lockNewerThan(owner);
-        StoredElements elements = lock == null ? null : StoredElements.of(session, collection);
-        if (owner != null && lock != null && elements != null && elements.haveOwnTable()) {
-            conflicts.used(use(owner, lock, elements.differ() ? elements.attribute() : null));
         }
     }
 
     private Use use(Object entity, Lock lock, @Nullable String change) {
+        if (change != null) {
+            CacheEviction.evict(session, entity);
+        }
         return new Use(context.getEntry(entity).getEntityName(), lock.name(), change);
     }
 
-    /** Returns a held lock that was taken after the entity's row was read, or null if there is none. */
-    private @Nullable Lock lockNewerThan(@Nullable Object entity) {
-        dropReleasedLocks();
-        Lock newest = locks.peek();
-        if (entity == null || newest == null || currentUnder.getOrDefault(entity, 0L) >= newest.number()) {
-            return null;
+    /** Returns whether the entity's row was read before the lock was taken. */
+    private boolean isOlder(Object entity, Lock lock) {
+        if (currentUnder.getOrDefault(entity, 0L) >= lock.number()) {
+            return false;
         }
         EntityEntry entry = context.getEntry(entity);
-        return entry != null && entry.isExistsInDatabase() ? newest : null;
+        return entry != null && entry.isExistsInDatabase();
+    }
+
+    private @Nullable Lock newestLock() {
+        dropReleasedLocks();
+        return locks.peek();
     }
 
     private void dropReleasedLocks() {
         while (!locks.isEmpty() && !locks.getFirst().held().getAsBoolean()) {
             locks.pop();
         }
+    }
+
+    private static Set<Object> identitySet() {
+        return Collections.newSetFromMap(new IdentityHashMap<>());
     }
 
     /** Returns the object behind a proxy, or null if that would load it. */

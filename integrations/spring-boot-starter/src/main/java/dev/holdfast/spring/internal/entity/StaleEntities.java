@@ -11,8 +11,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.hibernate.SessionEventListener;
+import org.hibernate.collection.spi.AbstractPersistentCollection;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
 import org.hibernate.event.service.spi.EventListenerRegistry;
 import org.hibernate.event.spi.AbstractCollectionEvent;
 import org.hibernate.event.spi.AbstractEvent;
@@ -58,7 +60,7 @@ public final class StaleEntities {
                 .toList();
     }
 
-    private static @Nullable SessionImplementor sessionOf(Object resource) {
+    static @Nullable SessionImplementor sessionOf(@Nullable Object resource) {
         try {
             return resource instanceof EntityManagerHolder holder
                             && holder.getEntityManager().getDelegate() instanceof SessionImplementor session
@@ -80,16 +82,14 @@ public final class StaleEntities {
                 WATCHES.remove(session);
             }
         });
-        Conflicts conflicts = new Conflicts(session, warned);
-        session.getTransactionCoordinator().addObserver(conflicts);
-        return new SessionWatch(session, conflicts);
+        return new SessionWatch(session, new Conflicts(session, warned));
     }
 
     /** The listeners before a write return false, because true would skip the statement. */
     private static void listenTo(EventListenerRegistry events) {
         events.appendListeners(EventType.LOAD, (event, type) -> {
             if (type.equals(LoadEventListener.GET)) {
-                tell(event.getSession(), watch -> watch.found(event.getResult()));
+                tell(event.getSession(), watch -> watch.found(Collections.singletonList(event.getResult())));
             }
         });
         events.appendListeners(
@@ -99,19 +99,24 @@ public final class StaleEntities {
             return false;
         });
         events.appendListeners(EventType.PRE_UPDATE, event -> {
-            tell(sourceOf(event), watch -> watch.writing(event.getEntity(), event.getState()));
+            tell(sourceOf(event), watch -> watch.updating(event.getEntity(), event.getState()));
             return false;
         });
-        events.appendListeners(EventType.PRE_DELETE, event -> {
-            tell(sourceOf(event), watch -> watch.writing(event.getEntity(), null));
-            return false;
+        // By the time of a DELETE statement, the flush itself may have cleared the row's foreign keys.
+        events.appendListeners(EventType.FLUSH_ENTITY, event -> {
+            if (event.getEntityEntry().getStatus() == Status.DELETED) {
+                tell(event.getSession(), watch -> watch.deleting(event.getEntity()));
+            }
         });
         events.appendListeners(EventType.PRE_COLLECTION_UPDATE, StaleEntities::beforeCollectionWrite);
         events.appendListeners(EventType.PRE_COLLECTION_REMOVE, StaleEntities::beforeCollectionWrite);
     }
 
+    /** In Hibernate 7, the event of a stateless session throws when it is asked for its session. */
     private static void beforeCollectionWrite(AbstractCollectionEvent event) {
-        tell(event.getSession(), watch -> watch.writingElements(event.getAffectedOwnerOrNull(), event.getCollection()));
+        if (event.getCollection() instanceof AbstractPersistentCollection<?> collection) {
+            tell(collection.getSession(), watch -> watch.writingElements(event.getAffectedOwnerOrNull(), collection));
+        }
     }
 
     private static @Nullable Object sourceOf(AbstractEvent event) {

@@ -2,13 +2,16 @@ package dev.holdfast.spring.internal.entity;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.CollectionEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.collection.CollectionPersister;
+import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.Type;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +22,10 @@ final class StoredElements {
     private final CollectionPersister persister;
     private final Type elementType;
     private final @Nullable Type keyType;
+    private final Object ownerId;
+    private final List<Part> columns;
+    private final boolean ordered;
+    private final RowQuery query;
 
     /** Hibernate 6.4 and 7 share no other way to the type of a map's keys. */
     @SuppressWarnings("removal")
@@ -30,6 +37,13 @@ final class StoredElements {
         elementType = persister.getElementType();
         keyType =
                 collection instanceof Map && !persister.getIndexType().isEntityType() ? persister.getIndexType() : null;
+        ownerId = session.getPersistenceContextInternal()
+                .getEntry(collection.getOwner())
+                .getId();
+        columns = parts(null, null);
+        ordered = collection instanceof List && persister.hasIndex() && haveOwnTable();
+        String join = " join o." + attribute() + " e";
+        query = new RowQuery(session, ownerType(), ownerId, columns, join, ordered ? " order by index(e)" : "");
     }
 
     /** Returns null unless the value is a collection whose elements have been loaded or flushed. */
@@ -51,41 +65,78 @@ final class StoredElements {
     }
 
     String attribute() {
-        return persister.getRole().substring(ownerName().length() + 1);
+        return persister.getRole().substring(ownerType().getEntityName().length() + 1);
+    }
+
+    RowQuery query() {
+        return query;
     }
 
     boolean differ() {
-        List<Part> columns = parts(null, null);
         if (columns.isEmpty()) {
             return false;
         }
-        boolean ordered = collection instanceof List && persister.hasIndex() && haveOwnTable();
-        String from = ownerName() + " o join o." + attribute() + " e";
-        Object ownerId = session.getPersistenceContextInternal()
-                .getEntry(collection.getOwner())
-                .getId();
-        List<Object[]> rows =
-                new ArrayList<>(Part.select(session, columns, from, ownerId, ordered ? " order by index(e)" : ""));
-        for (List<Part> element : elements(collection.getStoredSnapshot())) {
+        List<Object[]> rows = new ArrayList<>(query.rows());
+        // Hibernate joins soft-deletable entities by an outer join.
+        rows.removeIf(row -> elementType.isEntityType() && row[0] == null);
+        List<List<Part>> elements = new ArrayList<>(elements(collection.getStoredSnapshot()));
+        if (rows.isEmpty() && !elements.isEmpty() && isOwnerHidden()) {
+            return false;
+        }
+        if (!ordered) {
+            // If both sides have the same order, each search ends at the first row.
+            rows.sort(Comparator.comparingInt(row -> Objects.hashCode(row[0])));
+            elements.sort(Comparator.comparingInt(element -> element.get(0).storedHash(session)));
+        }
+        for (List<Part> element : elements) {
             int match = indexOf(element, rows);
             if (match >= 0) {
                 rows.remove(match);
             }
-            if (match < 0 ? haveOwnTable() || !element.get(0).isDeleted(session) : ordered && match > 0) {
+            if (match < 0 ? !isRemovedBySession(element.get(0)) : ordered && hasUnknown(rows.subList(0, match))) {
                 return true;
             }
         }
-        // An application often inserts or deletes a child without changing the parent's collection.
-        return rows.stream().anyMatch(row -> haveOwnTable() || !columns.get(0).isInSession(row[0], session));
+        return hasUnknown(rows);
+    }
+
+    /** A query finds no elements of an owner that a restriction hides, as after the session's own soft delete. */
+    private boolean isOwnerHidden() {
+        return !RowQuery.finds(session, ownerType(), ownerId)
+                && StoredRow.forWrite(session, collection.getOwner(), null).change() == null;
+    }
+
+    /** An application often deletes, moves or hides a child without changing the parent's collection. */
+    private boolean isRemovedBySession(Part child) {
+        String mappedBy = persister.isOneToMany() ? persister.getMappedByProperty() : null;
+        return (!haveOwnTable() && (child.isDeleted(session) || child.hasLeft(ownerId, mappedBy, session)))
+                || child.isHiddenBySession(session);
+    }
+
+    /** Takes rows that the collection lacks, and removes the session's own new children and those that a load skips. */
+    private boolean hasUnknown(List<Object[]> rows) {
+        Part element = columns.get(0);
+        while (!rows.isEmpty()) {
+            Object id = rows.remove(rows.size() - 1)[0];
+            if (!elementType.isEntityType()
+                    || !((!haveOwnTable() && element.isInSession(id, session)) || element.isHidden(id, session))) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private int indexOf(List<Part> element, List<Object[]> rows) {
         for (int i = 0; i < rows.size(); i++) {
-            if (Part.firstChanged(element, rows.get(i), session) == null) {
+            if (matches(element, rows.get(i))) {
                 return i;
             }
         }
         return -1;
+    }
+
+    private boolean matches(List<Part> element, Object[] row) {
+        return IntStream.range(0, element.size()).allMatch(i -> element.get(i).matches(row[i], session));
     }
 
     /** The snapshot of a set is a map too. Hibernate stores no row for a null element. */
@@ -111,7 +162,7 @@ final class StoredElements {
         return Part.columns(parts);
     }
 
-    private String ownerName() {
-        return persister.getOwnerEntityPersister().getEntityName();
+    private EntityPersister ownerType() {
+        return persister.getOwnerEntityPersister();
     }
 }
