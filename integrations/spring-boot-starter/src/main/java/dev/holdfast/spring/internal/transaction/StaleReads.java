@@ -1,6 +1,7 @@
 package dev.holdfast.spring.internal.transaction;
 
 import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.entity.CacheBypass;
 import dev.holdfast.spring.internal.entity.StaleEntities;
 import dev.holdfast.spring.internal.scope.OpenTransaction;
 import java.util.List;
@@ -31,18 +32,30 @@ public final class StaleReads {
         }
     }
 
+    /** Decides whether the session of a new transaction may read the second-level cache. */
+    static void transactionBegun(OpenTransaction transaction) {
+        if (OptionalLibraries.HIBERNATE) {
+            CacheBypass.adjustResource(transaction.resource());
+        }
+    }
+
     /**
-     * Keeps the thread's MyBatis and Hibernate sessions from passing what they have loaded so far for current.
+     * Keeps the thread's MyBatis and Hibernate sessions from passing what they have loaded so far, or what the
+     * second-level cache has, for current.
      *
      * @param suspended the resources of the transaction that the locked method is about to suspend
      * @param underLock tells whether the application or a transaction still holds the lock
      */
     public void distrustSessions(String lock, List<Object> suspended, BooleanSupplier underLock) {
+        if (OptionalLibraries.HIBERNATE) {
+            CacheBypass.locked(underLock);
+        }
         for (Object resource :
                 List.copyOf(TransactionSynchronizationManager.getResourceMap().values())) {
             if (OptionalLibraries.MYBATIS && resource instanceof SqlSessionHolder holder) {
                 holder.getSqlSession().clearCache();
             } else if (OptionalLibraries.HIBERNATE && !suspended.contains(resource)) {
+                CacheBypass.adjustResource(resource);
                 StaleEntities.watch(resource, lock, underLock);
             }
         }
