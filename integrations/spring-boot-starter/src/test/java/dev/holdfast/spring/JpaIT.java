@@ -117,11 +117,10 @@ class JpaIT {
         @Transactional
         @DistributedLock(name = "item", waitUpTo = "0")
         public void sell(boolean refresh) {
-            Item item = items.findById(1L).orElseThrow();
             if (refresh) {
-                entityManager.refresh(item);
+                entityManager.refresh(entityManager.getReference(Item.class, 1L));
             }
-            item.sell(1);
+            items.findById(1L).orElseThrow().sell(1);
         }
 
         @Transactional

@@ -17,9 +17,12 @@ import jakarta.persistence.JoinTable;
 import jakarta.persistence.ManyToMany;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.MappedSuperclass;
+import jakarta.persistence.MapsId;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.OneToOne;
 import jakarta.persistence.OrderColumn;
+import jakarta.persistence.Table;
+import jakarta.persistence.UniqueConstraint;
 import java.io.Serializable;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -291,6 +294,70 @@ final class Mappings {
 
         @ManyToOne
         Invoice invoice;
+    }
+
+    @Entity(name = "street")
+    @Table(uniqueConstraints = @UniqueConstraint(columnNames = {"town", "name"}))
+    static class Street extends Base {
+        String town = "town";
+        String name = UUID.randomUUID().toString();
+    }
+
+    @Entity(name = "house")
+    static class House extends Base {
+        @ManyToOne
+        @JoinColumn(name = "town", referencedColumnName = "town")
+        @JoinColumn(name = "street", referencedColumnName = "name")
+        Street street = new Street();
+    }
+
+    /** Its children have IDs that derive from its own. */
+    @Entity(name = "course")
+    static class Course extends Base {
+        @OneToMany(mappedBy = "course", cascade = CascadeType.ALL)
+        List<Lesson> lessons = new ArrayList<>();
+
+        @OneToMany(mappedBy = "course", cascade = CascadeType.ALL)
+        List<Exam> exams = new ArrayList<>();
+    }
+
+    @Embeddable
+    static class Slot implements Serializable {
+        private static final long serialVersionUID = 1;
+
+        Long course;
+        int place;
+
+        @Override
+        public boolean equals(Object other) {
+            return other instanceof Slot id && Objects.equals(course, id.course) && place == id.place;
+        }
+
+        @Override
+        public int hashCode() {
+            return Objects.hash(course, place);
+        }
+    }
+
+    @Entity(name = "lesson")
+    static class Lesson {
+        @EmbeddedId
+        Slot id = new Slot();
+
+        @MapsId("course")
+        @ManyToOne
+        Course course;
+    }
+
+    @Entity(name = "exam")
+    @IdClass(Slot.class)
+    static class Exam {
+        @Id
+        @ManyToOne
+        Course course;
+
+        @Id
+        int place;
     }
 
     @MappedSuperclass

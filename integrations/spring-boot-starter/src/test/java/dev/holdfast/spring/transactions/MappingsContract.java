@@ -9,18 +9,22 @@ import dev.holdfast.spring.transactions.Mappings.Bottle;
 import dev.holdfast.spring.transactions.Mappings.Cart;
 import dev.holdfast.spring.transactions.Mappings.Cell;
 import dev.holdfast.spring.transactions.Mappings.Country;
+import dev.holdfast.spring.transactions.Mappings.Course;
 import dev.holdfast.spring.transactions.Mappings.Cover;
 import dev.holdfast.spring.transactions.Mappings.Crate;
 import dev.holdfast.spring.transactions.Mappings.Depot;
 import dev.holdfast.spring.transactions.Mappings.Draft;
+import dev.holdfast.spring.transactions.Mappings.Exam;
 import dev.holdfast.spring.transactions.Mappings.Filing;
 import dev.holdfast.spring.transactions.Mappings.Flag;
 import dev.holdfast.spring.transactions.Mappings.Folder;
+import dev.holdfast.spring.transactions.Mappings.House;
 import dev.holdfast.spring.transactions.Mappings.Invoice;
 import dev.holdfast.spring.transactions.Mappings.InvoiceLine;
 import dev.holdfast.spring.transactions.Mappings.Json.Poster;
 import dev.holdfast.spring.transactions.Mappings.Keyword;
 import dev.holdfast.spring.transactions.Mappings.Label;
+import dev.holdfast.spring.transactions.Mappings.Lesson;
 import dev.holdfast.spring.transactions.Mappings.Letter;
 import dev.holdfast.spring.transactions.Mappings.Node;
 import dev.holdfast.spring.transactions.Mappings.Noted;
@@ -72,6 +76,8 @@ abstract class MappingsContract extends EntityFixture {
                 Named.of("a join column on both sides", this::crate),
                 Named.of("a cycle", this::cycle),
                 Named.of("natural keys", this::region),
+                Named.of("a natural key of two columns", this::house),
+                Named.of("derived IDs", this::course),
                 Named.of("references to an @IdClass", this::remark),
                 Named.of("an @IdClass with a base class", () -> stored(new NotedCell())),
                 Named.of("embedded IDs", this::invoice),
@@ -162,6 +168,22 @@ abstract class MappingsContract extends EntityFixture {
         line.invoice = new Invoice();
         line.invoice.lines.add(line);
         return stored(line.invoice);
+    }
+
+    private House house() throws Exception {
+        House house = new House();
+        return stored(house, house.street);
+    }
+
+    private Course course() throws Exception {
+        Lesson lesson = new Lesson();
+        Exam exam = new Exam();
+        Course course = new Course();
+        lesson.course = course;
+        exam.course = course;
+        course.lessons.add(lesson);
+        course.exams.add(exam);
+        return stored(course);
     }
 
     private Flag flag() throws Exception {

@@ -37,12 +37,6 @@ final class RowQuery {
         StringBuilder joins = new StringBuilder(join);
         this.session = session;
         parts.forEach(part -> selections.append(selection(owner, part, joins)).append(", "));
-        if (owner.isInherited() && owner.hasIdentifierProperty()) {
-            // Hibernate would otherwise omit the table of a superclass that only fk() uses.
-            selections
-                    .append(idOf("treat(o as " + owner.getEntityName() + ")", owner))
-                    .append(", ");
-        }
         this.text = new Text(owner, selections.toString(), joins.toString(), order);
         this.id = id;
     }
@@ -57,7 +51,8 @@ final class RowQuery {
             if (!part.needsJoin(session) && !isGeneric(owner, path)) {
                 // A path to the target's ID can cause a join, which misses a hidden row.
                 // Hibernate selects fk() only as the argument of a function.
-                return "coalesce(fk(" + path + "), fk(" + path + "))";
+                String key = "fk(" + fromDeclaringClass(owner, path, joins) + ")";
+                return "coalesce(" + key + ", " + key + ")";
             }
             path = leftJoin(joins, path);
         }
@@ -69,6 +64,23 @@ final class RowQuery {
             joins.append(" on " + path + " = " + association);
         }
         return idOf(path, target);
+    }
+
+    /** Joins the superclass whose table has the path's column, because Hibernate omits a table that only {@code fk} uses. */
+    private static String fromDeclaringClass(EntityPersister owner, String path, StringBuilder joins) {
+        String[] steps = path.split("\\.", -1);
+        if (!steps[0].equals("o")
+                || !(owner.findAttributeMapping(steps[1]).getDeclaringType() instanceof EntityPersister declaring)
+                || declaring.getPropertySpaces().length == owner.getPropertySpaces().length) {
+            return path;
+        }
+        String alias = "s" + declaring.getPropertySpaces().length;
+        String join = " join " + declaring.getEntityName() + " " + alias + " on " + idOf(alias, declaring) + " = "
+                + idOf("o", owner);
+        if (joins.indexOf(join) < 0) {
+            joins.append(join);
+        }
+        return alias + path.substring("o".length());
     }
 
     /** Returns the alias of the new join. */
