@@ -45,8 +45,14 @@ import java.lang.annotation.Target;
  *
  * <p><b>Older reads.</b> The call throws {@link IllegalStateException} if it would take a new lock in a caller's
  * transaction that has run a statement at {@code REPEATABLE READ}, MySQL's default. Run that transaction at {@code
- * READ_COMMITTED}. A transaction rolls back if it relies on a Hibernate entity that has changed between its loading and
- * the lock.
+ * READ_COMMITTED}.
+ *
+ * <p><b>Stale entities.</b> Under the lock, Hibernate bypasses its second-level cache. A find, repository query or flush
+ * throws, and the transaction rolls back, if it uses an entity whose row has changed since it was loaded before the
+ * lock. Changes by a trigger or the application's own SQL count too. To get a current copy instead, call {@code
+ * refresh} on the result of {@code EntityManager.getReference}, which discards unflushed changes. The check does not
+ * compare formulas, read-only columns, large objects, {@code @Any} associations and arrays. It misses a change that looks
+ * like a column's rounding or padding, and a child that the session has since loaded with its new parent.
  *
  * <p><b>Transactions.</b> The lock is acquired before the method's transaction begins. It is released when the method
  * has returned, the transactions that it ran in have completed, and any returned {@code CompletionStage} has completed.

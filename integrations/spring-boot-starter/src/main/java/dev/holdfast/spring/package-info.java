@@ -13,7 +13,7 @@
  *   <li>{@code tick}: the marks by which a cron job runs once per tick.
  *   <li>{@code cache}: the writes of Redis caches, which must end before a release.
  *   <li>{@code transaction}: the listener on Spring's transaction managers, {@code @Transactional}, and JPA.
- *   <li>{@code entity}: the check of Hibernate's entities that were loaded before a lock.
+ *   <li>{@code entity}: the check of Hibernate's entities from before a lock, and the bypass of its cache.
  *   <li>{@code scope}: the locks that a thread's calls and transactions hold, and {@code CallGuard}, through which the
  *       fence joins a call.
  *   <li>{@code method}: the validated settings of each annotated method.
