@@ -69,7 +69,7 @@ abstract class SecondLevelCacheContract extends EntityFixture {
         shelf.id = ++id;
         save(shelf);
         awaitCached(this::queried);
-        awaitCached(() -> shelf().brands.size());
+        awaitCached(() -> Hibernate.initialize(shelf().brands));
     }
 
     /** The cache serves an entry only to a transaction that begins in a later millisecond. */
@@ -157,7 +157,7 @@ abstract class SecondLevelCacheContract extends EntityFixture {
 
     @Test
     void theBypassEndsWithTheLock() throws Exception {
-        for (Work read : List.<Work>of(() -> shelf().brands.size(), () -> caller(this::queried))) {
+        for (Work read : List.<Work>of(() -> Hibernate.initialize(shelf().brands), () -> caller(this::queried))) {
             request(() -> {
                 locked(this::item);
                 queries.set(0);
