@@ -838,10 +838,11 @@ abstract class StaleEntitiesContract extends EntityFixture {
 
     @Test
     void aSetIsComparedInOnePass() throws Exception {
-        Bundle bundle = new Bundle();
-        new Random(1).ints(200).forEach(number -> bundle.serials.add(new Serial(number)));
+        save(new Bundle());
+        String insert = "INSERT INTO bundle_serials (bundle_id, serials) VALUES (1, ?)";
+        new Random(1).ints(200).forEach(number -> app.jdbc.update(insert, number));
         request(() -> {
-            save(bundle);
+            assertThat(jpa.find(Bundle.class, 1L).serials).hasSize(200);
             Serial.COMPARISONS.set(0);
             locked(() -> jpa.find(Bundle.class, 1L));
             assertThat(Serial.COMPARISONS).hasValueBetween(200, 10 * 200);
