@@ -47,12 +47,15 @@ import java.lang.annotation.Target;
  * transaction that has run a statement at {@code REPEATABLE READ}, MySQL's default. Run that transaction at {@code
  * READ_COMMITTED}.
  *
- * <p><b>Stale entities.</b> Under the lock, Hibernate bypasses its second-level cache. A find, repository query or flush
- * throws, and the transaction rolls back, if it uses an entity whose row has changed since it was loaded before the
- * lock. Changes by a trigger or the application's own SQL count too. To get a current copy instead, call {@code
- * refresh} on the result of {@code EntityManager.getReference}, which discards unflushed changes. The check does not
- * compare formulas, read-only columns, large objects, {@code @Any} associations and arrays. It misses a change that looks
- * like a column's rounding or padding, and a child that the session has since loaded with its new parent.
+ * <p><b>Stale entities.</b> Under the lock, a find, repository query or flush throws, and the transaction rolls back, if
+ * it uses a Hibernate entity whose row has changed since it was loaded before the lock. Changes by a trigger or the
+ * application's own SQL count too, and so does a child that an earlier transaction of the session has moved by its owning
+ * side. The check does not compare formulas, read-only columns, large objects, {@code @Any} associations and arrays. It
+ * misses a change that looks like a column's rounding or padding, a new child that the session has already loaded, and a
+ * change to the collections of an entity that the session soft-deletes.
+ *
+ * <p>Finds under the lock bypass the second-level cache, and so do queries in Spring's transactions. A stateless session
+ * and {@code multiLoad} can still read that cache.
  *
  * <p><b>Transactions.</b> The lock is acquired before the method's transaction begins. It is released when the method
  * has returned, the transactions that it ran in have completed, and any returned {@code CompletionStage} has completed.

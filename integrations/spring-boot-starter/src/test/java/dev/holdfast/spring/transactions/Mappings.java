@@ -31,6 +31,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import org.hibernate.annotations.Filter;
+import org.hibernate.annotations.FilterDef;
 import org.hibernate.annotations.JdbcTypeCode;
 import org.hibernate.annotations.NotFound;
 import org.hibernate.annotations.NotFoundAction;
@@ -39,6 +41,7 @@ import org.hibernate.annotations.SQLRestriction;
 import org.hibernate.annotations.SoftDelete;
 import org.hibernate.type.SqlTypes;
 import org.jspecify.annotations.NullUnmarked;
+import org.springframework.data.jpa.domain.AbstractPersistable;
 
 /** The entities of {@link MappingsContract}. Most have a base class without an ID, as for auditing. */
 @NullUnmarked
@@ -375,6 +378,29 @@ final class Mappings {
     static class Flag extends Owned<UUID, Country, String> {
         @Embedded
         Money price = new Money(BigDecimal.ONE, 2);
+    }
+
+    @Entity(name = "author")
+    static class Author extends AbstractPersistable<Long> {}
+
+    @Entity(name = "essay")
+    static class Essay extends Base {
+        @ManyToOne
+        Author author = new Author();
+    }
+
+    @Entity(name = "agent")
+    @FilterDef(name = "unnoted")
+    @Filter(name = "unnoted", condition = "note is null")
+    static class Agent extends Base {
+        @ElementCollection
+        Set<String> skills = new HashSet<>(Set.of("sales"));
+    }
+
+    @Entity(name = "errand")
+    static class Errand extends Base {
+        @ManyToOne
+        Agent agent;
     }
 
     /** The database returns this ID with padding. */

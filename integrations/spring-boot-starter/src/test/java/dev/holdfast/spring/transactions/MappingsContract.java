@@ -3,6 +3,7 @@ package dev.holdfast.spring.transactions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.holdfast.spring.transactions.Mappings.Agent;
 import dev.holdfast.spring.transactions.Mappings.Base;
 import dev.holdfast.spring.transactions.Mappings.Bookmark;
 import dev.holdfast.spring.transactions.Mappings.Bottle;
@@ -14,6 +15,8 @@ import dev.holdfast.spring.transactions.Mappings.Cover;
 import dev.holdfast.spring.transactions.Mappings.Crate;
 import dev.holdfast.spring.transactions.Mappings.Depot;
 import dev.holdfast.spring.transactions.Mappings.Draft;
+import dev.holdfast.spring.transactions.Mappings.Errand;
+import dev.holdfast.spring.transactions.Mappings.Essay;
 import dev.holdfast.spring.transactions.Mappings.Exam;
 import dev.holdfast.spring.transactions.Mappings.Filing;
 import dev.holdfast.spring.transactions.Mappings.Flag;
@@ -39,6 +42,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.hibernate.Hibernate;
+import org.hibernate.Session;
 import org.hibernate.SessionFactory;
 import org.hibernate.Version;
 import org.junit.jupiter.api.Named;
@@ -82,6 +86,7 @@ abstract class MappingsContract extends EntityFixture {
                 Named.of("an @IdClass with a base class", () -> stored(new NotedCell())),
                 Named.of("embedded IDs", this::invoice),
                 Named.of("generic attributes", this::flag),
+                Named.of("a reference to a generic ID", this::essay),
                 Named.of("a padded ID", () -> stored(new Depot())),
                 Named.of("a read-only column in an embeddable", () -> stored(new Letter())));
         return mapsJson()
@@ -192,6 +197,11 @@ abstract class MappingsContract extends EntityFixture {
         flag.id = UUID.randomUUID();
         flag.content = "stripes";
         return stored(flag, flag.owner);
+    }
+
+    private Essay essay() throws Exception {
+        Essay essay = new Essay();
+        return stored(essay, essay.author);
     }
 
     private Folder folder() throws Exception {
@@ -403,6 +413,43 @@ abstract class MappingsContract extends EntityFixture {
         long other = stored(new Folder()).id;
         assertFindRefused(folder(), "sheets", "UPDATE sheet SET folder_id = " + other + " WHERE folder_id = ?");
         assertFindRefused(folder(), "cover", "UPDATE cover SET folder_id = " + other + " WHERE folder_id = ?");
+    }
+
+    @Test
+    void findsARivalsMoveOfAChildThatTheSessionHasRefreshed() throws Exception {
+        Folder from = folder();
+        long other = stored(new Folder()).id;
+        request(() -> {
+            Sheet sheet = load(from).sheets.get(0);
+            rivalRuns("UPDATE sheet SET folder_id = ? WHERE id = ?", other, sheet.id);
+            assertRefused(
+                    Folder.class,
+                    "sheets",
+                    () -> locked(() -> {
+                        jpa.refresh(sheet);
+                        load(from);
+                    }));
+        });
+    }
+
+    /** A filter applies to queries, but not to a find or a reference. */
+    @Test
+    void aFilterHidesNoChange() throws Exception {
+        Agent agent = new Agent();
+        agent.note = "filtered";
+        Errand errand = stored(new Errand(), agent);
+        request(() -> {
+            jpa.unwrap(Session.class).enableFilter("unnoted");
+            load(errand);
+            rivalRuns("UPDATE errand SET agent_id = ? WHERE id = ?", agent.id, errand.id);
+            assertRefused(Errand.class, "agent", () -> locked(() -> load(errand).note = "mine"));
+        });
+        request(() -> {
+            jpa.unwrap(Session.class).enableFilter("unnoted");
+            Agent argument = load(agent);
+            rivalRuns("INSERT INTO agent_skills (agent_id, skills) VALUES (?, 'theirs')", agent.id);
+            assertRefused(Agent.class, "skills", () -> locked(() -> argument.skills.add("mine")));
+        });
     }
 
     @Test

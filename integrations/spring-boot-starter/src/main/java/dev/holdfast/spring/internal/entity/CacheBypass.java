@@ -57,7 +57,8 @@ public final class CacheBypass implements Integrator {
     public static void locked(BooleanSupplier held) {
         if (anyFactoryCaches) {
             Deque<BooleanSupplier> locks = isUnderLock() ? Objects.requireNonNull(LOCKS.get()) : new ArrayDeque<>();
-            if (Integer.bitCount(locks.size()) == 1) {
+            boolean sizeIsPowerOfTwo = Integer.bitCount(locks.size()) == 1;
+            if (sizeIsPowerOfTwo) {
                 // Locks that end out of order are dropped only now and then, because a transaction can keep thousands.
                 locks.removeIf(lock -> !lock.getAsBoolean());
             }

@@ -105,7 +105,7 @@ record Part(String path, Type type, @Nullable Object loaded) {
 
     /** Returns whether a load skips the entity of this part's type with that ID. */
     boolean isHidden(@Nullable Object id, SessionImplementor session) {
-        return id != null && type.isEntityType() && !RowQuery.finds(session, target(session), id);
+        return id != null && type.isEntityType() && RowQuery.isHidden(session, target(session), id);
     }
 
     /** Returns whether this part is an entity that the session itself has deleted. */
@@ -124,7 +124,8 @@ record Part(String path, Type type, @Nullable Object loaded) {
         return entry != null && entry.getLockMode() == LockMode.WRITE && isHidden(entry.getId(), session);
     }
 
-    /** Returns whether this part is a child whose attribute {@code mappedBy} no longer refers to the parent with that ID. */
+    /** Returns whether this part is a child that the current transaction has moved away from the parent with that ID. */
+    @SuppressWarnings("ReferenceEquality")
     boolean hasLeft(Object parentId, @Nullable String mappedBy, SessionImplementor session) {
         Object child = entity();
         AttributeMapping reference = mappedBy == null ? null : target(session).findAttributeMapping(mappedBy);
@@ -133,6 +134,11 @@ record Part(String path, Type type, @Nullable Object loaded) {
         }
         // The attribute can be the parent or its ID.
         Object parent = reference.getValue(child);
+        EntityEntry entry = session.getPersistenceContextInternal().getEntry(child);
+        if (entry != null && entry.getLockMode() != LockMode.WRITE && entry.getLoadedValue(mappedBy) == parent) {
+            // The child may have been loaded or refreshed after a rival's move.
+            return false;
+        }
         return parent == null
                 || !(parentId.equals(parent) || parentId.equals(session.getContextEntityIdentifier(parent)));
     }

@@ -48,7 +48,7 @@ final class RowQuery {
             return path;
         }
         if (!path.equals("e")) {
-            if (!part.needsJoin(session) && !isGeneric(owner, path)) {
+            if (!part.needsJoin(session) && !isGeneric(owner, path) && !hasGenericId(part.target(session))) {
                 // A path to the target's ID can cause a join, which misses a hidden row.
                 // Hibernate selects fk() only as the argument of a function.
                 String key = "fk(" + fromDeclaringClass(owner, path, joins) + ")";
@@ -92,13 +92,26 @@ final class RowQuery {
 
     /** In Hibernate 6.4, the function {@code fk} fails for an attribute whose type is a type variable. */
     private static boolean isGeneric(EntityPersister owner, String path) {
-        AttributeMapping attribute = path.startsWith("o.") ? owner.findAttributeMapping(path.substring(2)) : null;
+        return path.startsWith("o.") && isGeneric(owner.findAttributeMapping(path.substring(2)));
+    }
+
+    /** The function {@code fk} loses the type of such an ID, as of Spring Data's {@code AbstractPersistable}. */
+    private static boolean hasGenericId(EntityPersister target) {
+        return target.getIdentifierMapping() instanceof AttributeMapping id && isGeneric(id);
+    }
+
+    private static boolean isGeneric(@Nullable AttributeMapping attribute) {
         return attribute != null && attribute.getPropertyAccess().getGetter().getReturnType() instanceof TypeVariable;
     }
 
-    /** Returns false if the entity's row is missing, or is hidden by a soft delete or a restriction. */
-    static boolean finds(SessionImplementor session, EntityPersister type, Object id) {
-        return !new RowQuery(session, type, id, List.of(), "", "").rows().isEmpty();
+    /**
+     * Returns whether the entity's row is known to be missing, or hidden by a soft delete or a restriction. A filter would
+     * hide it from this query, but not from a load.
+     */
+    @SuppressWarnings("removal") // Hibernate 6.4 has only this form of the test for filters.
+    static boolean isHidden(SessionImplementor session, EntityPersister type, Object id) {
+        return !type.isAffectedByEnabledFilters(session.getLoadQueryInfluencers())
+                && new RowQuery(session, type, id, List.of(), "", "").rows().isEmpty();
     }
 
     /** Runs the queries that differ only in their ID as one. The others run when they are asked for their rows. */

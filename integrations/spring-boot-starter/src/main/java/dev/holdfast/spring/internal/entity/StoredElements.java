@@ -102,7 +102,7 @@ final class StoredElements {
 
     /** A query finds no elements of an owner that a restriction hides, as after the session's own soft delete. */
     private boolean isOwnerHidden() {
-        return !RowQuery.finds(session, ownerType(), ownerId)
+        return RowQuery.isHidden(session, ownerType(), ownerId)
                 && StoredRow.forWrite(session, collection.getOwner(), null).change() == null;
     }
 

@@ -40,8 +40,8 @@ public final class StaleReads {
     }
 
     /**
-     * Keeps the thread's MyBatis and Hibernate sessions from passing what they have loaded so far, or what the
-     * second-level cache has, for current.
+     * Makes the thread's MyBatis and Hibernate sessions treat their loaded data, and the second-level cache, as older than
+     * the lock.
      *
      * @param suspended the resources of the transaction that the locked method is about to suspend
      * @param underLock tells whether the application or a transaction still holds the lock
