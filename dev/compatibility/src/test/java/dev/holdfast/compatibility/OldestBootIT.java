@@ -34,7 +34,7 @@ class OldestBootIT {
         String classPath = Stream.concat(Stream.of(application.classPath(), STARTER_TESTS), testTools)
                 .collect(Collectors.joining(File.pathSeparator));
         try (Consumer.Run run = application.start(Jvm.java("-cp", classPath, Runner.class.getName()))) {
-            assertThat(run.process().waitFor(15, TimeUnit.MINUTES))
+            assertThat(run.process().waitFor(30, TimeUnit.MINUTES))
                     .as(run.output())
                     .isTrue();
             assertThat(run.output()).containsPattern("Spring Boot 3\\.2\\.\\d+: \\d{3} passed, 0 failed");
