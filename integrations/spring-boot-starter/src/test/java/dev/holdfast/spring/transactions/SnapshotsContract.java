@@ -154,7 +154,7 @@ abstract class SnapshotsContract extends TwoInstances {
     }
 
     @ParameterizedTest
-    @CsvSource({"CLIENT, ANNOTATION", "ANNOTATION, CLIENT", "ANNOTATION, ANNOTATION", "JOB, JOB", "VIEW, CLIENT"})
+    @CsvSource({"CLIENT, ANNOTATION", "ANNOTATION, CLIENT", "ANNOTATION, ANNOTATION", "VIEW, VIEW", "VIEW, CLIENT"})
     void aKeptLockIsNoNewLock(Form first, Form second) throws Exception {
         app.calls.write(() -> {
             underLock(first, app::sell);
