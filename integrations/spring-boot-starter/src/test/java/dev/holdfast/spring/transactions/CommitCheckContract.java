@@ -5,6 +5,7 @@ import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMillis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -168,6 +170,9 @@ abstract class CommitCheckContract extends TwoInstances {
     @Test
     void onlyABackendOnTheApplicationsPoolAsksForShortWaits() throws Exception {
         boolean mysql = database().isMySql();
+        assumeFalse(
+                !mysql && SpringBootVersion.getVersion().startsWith("3.2."),
+                "The provider refuses a pool with the PostgreSQL driver of Spring Boot 3.2");
         LockProvider onPool = mysql ? MySqlLockProvider.on(app.source) : PostgresLockProvider.on(app.source);
         LockProvider ownConnections = mysql ? new MySqlLockProvider() : new PostgresLockProvider();
         assertThat(renewsOnSharedPool(onPool, mysql ? "mysql:?lease-table=true" : "postgresql:"))
