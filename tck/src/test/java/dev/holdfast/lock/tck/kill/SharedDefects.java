@@ -166,14 +166,14 @@ final class SharedDefects {
                 Mutant.of(
                         "lets a read inside a write contend",
                         "internal/engine/state/LockEntry.java",
-                        "if (held != null && owner != null) {",
-                        "if (held != null && owner != null && !attempt.shared()) {",
+                        "held == null ? null : held.enter(",
+                        "held == null || attempt.shared() ? null : held.enter(",
                         "the result was busy",
                         "H5_readInsideAWriteKeepsTheLockExclusive"),
                 Mutant.of(
                         "sends a nested read to the server",
                         READERS,
-                        "owner == null ? null : lock.reenter(owner, attempt.caller().thread())",
+                        "lock != null && lock.isHeldBy(owner) ? lock.enter(attempt.caller()) : null",
                         "null",
                         "did not reenter it",
                         "H5_reentrantReadsLeaveNoRenewal"),
