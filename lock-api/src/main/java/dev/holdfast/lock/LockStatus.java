@@ -2,6 +2,7 @@ package dev.holdfast.lock;
 
 import dev.holdfast.lock.internal.Labels;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -39,6 +40,15 @@ public record LockStatus(String name, Optional<Holder> holder, Optional<List<Str
          */
         public Optional<String> label() {
             return Labels.in(id);
+        }
+
+        /**
+         * Returns when the holder's client asked for the lock, by that client's clock. The grant came later if the client
+         * had to wait. The time is part of the owner ID, so it is empty for MySQL's named locks, for a Redisson holder, and
+         * for a client that predates this method.
+         */
+        public Optional<Instant> askedAt() {
+            return Labels.askedAt(id);
         }
 
         /** Returns whether the holder is a {@linkplain LockRequest#shared() reader}, which its owner ID shows. */

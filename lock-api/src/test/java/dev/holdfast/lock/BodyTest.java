@@ -59,8 +59,8 @@ class BodyTest extends VirtualTimeTestBase {
             try (LockClient client = open()) {
                 assertThatThrownBy(() -> client.run(X.fixedLease(s(1)), lease -> time.sleep(s(2))))
                         .isInstanceOf(LeaseLostException.class)
-                        .hasMessage(
-                                "Lock \"x\" was lost while the body ran, so another owner may have held it at the same time:"
+                        .hasMessageMatching(
+                                "Lock \"x\" \\(label .+\\) was lost while the body ran, so another owner may have held it at the same time:"
                                         + " the fixed lease of 1 s has ended");
                 assertThatThrownBy(() -> client.call(X.maxHold(s(1)), lease -> {
                             time.sleep(s(2));

@@ -18,7 +18,8 @@ class CheckpointTest extends VirtualTimeTestBase {
                 lease.checkpoint(s(4));
                 assertThatThrownBy(() -> lease.checkpoint(s(5)))
                         .isInstanceOf(LeaseLostException.class)
-                        .hasMessage("The lease of lock \"x\" expires in 4.898 s, but the checkpoint needs 5 s");
+                        .hasMessageMatching(
+                                "The lease of lock \"x\" \\(label .+\\) expires in 4\\.898 s, but the checkpoint needs 5 s");
                 assertThat(lease.isHeld()).isTrue();
                 assertThatThrownBy(() -> lease.checkpoint(s(10)))
                         .hasMessageEndingWith("request a lease longer than 10 s");

@@ -209,9 +209,6 @@ final class RunCommand implements Callable<Integer> {
         }
         try {
             LockOptions options = LockOptions.parse(UriArgument.resolve(uri));
-            if (label == null && options.option(LockOptions.LABEL.name()).isEmpty()) {
-                request = request.label("auto");
-            }
             return acquireAndRun(LockProviders.open(options, requirements), request, gracePeriod, minimumHold);
         } catch (LockConfigurationException | IllegalArgumentException | UnsupportedOperationException e) {
             return fail(ExitCode.USAGE, e.getMessage());

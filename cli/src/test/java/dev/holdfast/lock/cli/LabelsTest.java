@@ -55,7 +55,7 @@ class LabelsTest {
 
     @Test
     void aHolderWithoutALabelShowsNone() throws Exception {
-        try (LockClient client = LockProviders.open(URI);
+        try (LockClient client = LockProviders.open(URI + "?label=");
                 Lease held = client.acquire(LockRequest.of("plain"))) {
             assertThat(inThisJvm("list", "--name=plain", URI).out())
                     .contains(held.id())

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonObject;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
@@ -42,7 +43,8 @@ class SharedLocksTest {
     @BeforeEach
     void acquireTwoReaders() throws InterruptedException {
         uri = newUri();
-        client = LockProviders.open(uri);
+        client = LockProviders.open(
+                LockOptions.parse(uri).toBuilder().option("label", "").build());
         first = client.acquire(READ.label("report"));
         second = client.acquire(READ);
     }

@@ -29,6 +29,7 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.FactoryBean;
@@ -280,16 +281,18 @@ class StartupTest {
         });
     }
 
-    @Test
-    void labelsTheHolder() {
-        application.withPropertyValues("holdfast.options.label=shop-1").run(context -> {
+    @ParameterizedTest
+    @CsvSource({"label=shop-1, shop-1", "label=, ''", "namespace=shop, .+\\.\\d+"})
+    void labelsTheHolder(String option, String label) {
+        application.withPropertyValues("holdfast.options." + option).run(context -> {
             LockClient client = context.getBean(LockClient.class);
             client.run(
                     LockRequest.of("labelled"),
                     lease -> assertThat(client.inspect("labelled")
                                     .flatMap(LockStatus::holder)
-                                    .flatMap(LockStatus.Holder::label))
-                            .contains("shop-1"));
+                                    .flatMap(LockStatus.Holder::label)
+                                    .orElse(""))
+                            .matches(label));
         });
     }
 

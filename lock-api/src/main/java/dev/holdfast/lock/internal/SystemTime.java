@@ -38,6 +38,11 @@ public final class SystemTime implements TimeSource, AutoCloseable {
         workers = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 5, TimeUnit.SECONDS, new SynchronousQueue<>(), threads);
     }
 
+    /** Returns the milliseconds since 1970, for display only. The wall clock can jump, so no decision may depend on it. */
+    public static long wallClockMillis() {
+        return System.currentTimeMillis();
+    }
+
     /**
      * Creates threads that inherit no thread-locals from the request that happens to start them. Their context class
      * loader is that of the thread that opened the client.

@@ -4,8 +4,8 @@ import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Provides monotonic time, timers, waiting and background threads. The library uses no other clock and never reads the
- * wall clock, so tests can run it on virtual time.
+ * Provides monotonic time, timers, waiting and background threads. No decision of the library depends on another
+ * clock, so tests can run it on virtual time.
  *
  * <p>The monotonic clock may stop while a machine is suspended. A lease can then appear valid after the server has
  * expired it, so no backend guarantees exclusion across a suspend. Only a fenced transaction or a token check

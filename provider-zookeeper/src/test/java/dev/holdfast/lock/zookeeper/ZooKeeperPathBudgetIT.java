@@ -123,7 +123,7 @@ class ZooKeeperPathBudgetIT extends SingleServerFixture {
 
     @Test
     void releasedAndBusyLocksDoNotCount() throws Exception {
-        try (LockClient client = open("zookeeper://" + server.servers() + "?jute-maxbuffer=4200");
+        try (LockClient client = open("zookeeper://" + server.servers() + "?jute-maxbuffer=4200&label=");
                 LockClient other = open("zookeeper://" + server.servers());
                 Lease busy = other.acquire(LockRequest.of(longName()))) {
             List<Lease> leases = fill(client);

@@ -123,7 +123,7 @@ final class Mutants {
                 Mutant.of(
                         "reuses one owner ID",
                         "internal/engine/request/OwnerIds.java",
-                        "randomPart() + (shared ? \".R\" : \".\") + Long.toString(serialNumber, Character.MAX_RADIX);",
+                        "timeAndRandomBits() + (shared ? \".R\" : \".\") + Long.toString(serialNumber, Character.MAX_RADIX);",
                         "String.format(\"%022d\", hashCode()) + (shared ? \".R\" : \".\") + 1;",
                         "was used before",
                         "O8_everyAcquisitionHasAUniqueOwnerId",
