@@ -40,8 +40,9 @@ import java.lang.annotation.Target;
  * }</pre>
  *
  * <p>The scheduler's call first takes a second lock, the tick's mark, which keeps a late instance out until the next tick. A
- * call by hand takes no mark, and {@code fixedRate} and {@code fixedDelay} have no ticks. A failed run is not repeated. A
- * repeating job with an exclusive lock must set {@link #skipIfBusy}, or {@link #waitUpTo} to run on each instance in turn.
+ * call by hand takes no mark, and a failed run is not repeated. A repeating job with an exclusive lock must set {@link
+ * #skipIfBusy}, or {@link #waitUpTo} to run on each instance in turn. With {@code skipIfBusy}, a job that has no ticks must
+ * state {@link #holdAtLeast}.
  *
  * <p><b>Older reads.</b> The call throws {@link IllegalStateException} if it would take a new lock in a caller's
  * transaction that has run a statement at {@code REPEATABLE READ}, MySQL's default. Run that transaction at {@code
@@ -155,7 +156,11 @@ public @interface DistributedLock {
     /** The lease, which is renewed while the lock is held. The default is 30 s. */
     String lease() default "";
 
-    /** How long the lock stays taken after the grant, even if the method returns earlier. */
+    /**
+     * How long the lock stays taken after the grant, even if the method returns earlier. A method with {@link #skipIfBusy}
+     * must state it, if only as {@code "0s"}, if it has a {@code fixedRate} or {@code fixedDelay}, or if a scheduled method
+     * without a lock calls it.
+     */
     String holdAtLeast() default "";
 
     /**
@@ -179,9 +184,9 @@ public @interface DistributedLock {
 
     /**
      * Whether a busy lock skips the method instead of throwing. A cron job then runs once per tick. The method must return
-     * void, an Optional, a Mono or a Flux, and the result is then empty. A suspending function must return Unit or a
-     * nullable type. Skipped calls are logged at {@code INFO}. A job with {@link #permits} or {@link #shared} takes no
-     * marks for its ticks, and neither does one on {@code memory:}.
+     * void, an Optional, a {@code CompletableFuture<Void>}, a Mono or a Flux, and the result is then empty or complete. A
+     * suspending function must return Unit or a nullable type. Skipped calls are logged at {@code INFO}. A job with {@link
+     * #permits} or {@link #shared} takes no marks for its ticks, and neither does one on {@code memory:}.
      */
     boolean skipIfBusy() default false;
 

@@ -356,8 +356,8 @@ class SelfCallsTest {
     }
 
     @Test
-    void aJobIsToldToLockItsScheduledMethod() {
-        assertThat(Startups.refusal(Startups.with(Job.class))).endsWith("Move @DistributedLock to run");
+    void aJobIsNotToldToMoveItsLock() {
+        assertThat(Startups.refusal(Startups.with(Job.class))).endsWith("to another bean, and call it there");
     }
 
     @Test

@@ -208,6 +208,13 @@ class StartupTest {
         }
     }
 
+    static class SkippedFuture {
+        @DistributedLock(name = "x", skipIfBusy = true)
+        public CompletableFuture<Integer> run() {
+            return CompletableFuture.completedFuture(1);
+        }
+    }
+
     static class NoPermits {
         @DistributedLock(name = "x", permits = 0)
         public void run() {}
@@ -307,6 +314,7 @@ class StartupTest {
                 Arguments.of(PermitsOfTwoNames.class, "permits = 2 needs one name, but name has 2 values"),
                 Arguments.of(DifferentPermits.class, "differ in permits"),
                 Arguments.of(NoUnit.class, "needs a unit"),
+                Arguments.of(SkippedFuture.class, "return a CompletableFuture<Void>"),
                 Arguments.of(SkippedResult.class, "return void or an Optional"));
     }
 

@@ -22,13 +22,19 @@ import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.aspectj.lang.ProceedingJoinPoint;
+import org.aspectj.lang.annotation.Around;
+import org.aspectj.lang.annotation.Aspect;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Qualifier;
+import org.springframework.context.annotation.EnableAspectJAutoProxy;
+import org.springframework.core.annotation.Order;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
+import org.springframework.stereotype.Component;
 
 /** Runs cron jobs in several applications. The lock server has virtual time, and each application its own wall clock. */
 class TicksTest {
@@ -44,7 +50,7 @@ class TicksTest {
 
     static class Hourly extends Job {
         @Scheduled(cron = "0 0 * * * *", zone = "UTC")
-        @DistributedLock(name = "job", skipIfBusy = true)
+        @DistributedLock(name = "job", skipIfBusy = true, holdAtLeast = "0s")
         public void run() {
             action.run();
         }
@@ -114,9 +120,45 @@ class TicksTest {
         }
 
         @Scheduled(initialDelay = 3_600_000, fixedDelay = 3_600_000)
-        @DistributedLock(name = "poller", skipIfBusy = true)
+        @DistributedLock(name = "poller", skipIfBusy = true, holdAtLeast = "0s")
         public void poll() {
             action.run();
+        }
+    }
+
+    static class Waiting extends Job {
+        @Scheduled(cron = "0 0 * * * *", zone = "UTC")
+        @DistributedLock(name = "job", skipIfBusy = true, waitUpTo = "1m")
+        public void run() {
+            action.run();
+        }
+    }
+
+    static class ForTenant extends Job {
+        @Scheduled(cron = "0 0 * * * *", zone = "UTC")
+        @DistributedLock(name = "'job:' + @tenants.current()", skipIfBusy = true)
+        public void run() {
+            action.run();
+        }
+    }
+
+    @Aspect
+    @Order(0)
+    @EnableAspectJAutoProxy
+    @Component("tenants")
+    public static class EachTenant {
+        private String current = "";
+
+        public String current() {
+            return current;
+        }
+
+        @Around("execution(* dev.holdfast.spring.TicksTest.ForTenant.run())")
+        public void repeat(ProceedingJoinPoint call) throws Throwable {
+            for (String tenant : List.of("a", "b", "c")) {
+                current = tenant;
+                call.proceed();
+            }
         }
     }
 
@@ -209,6 +251,25 @@ class TicksTest {
             first.context.getBean(LockClient.class).run(LockRequest.of("job"), lease -> first.tick(Duration.ZERO));
             assertThat(runs).hasValue(0);
             second.tick(ofSeconds(1));
+        });
+    }
+
+    @Test
+    void aJobThatWaitsForASharedLockRunsOnce() throws Exception {
+        assertRuns(1, List.of(Waiting.class), (first, second) -> {
+            LockRequest otherJob = LockRequest.of("job").holdAtLeast(ofSeconds(20));
+            second.context.getBean(LockClient.class).run(otherJob, lease -> {});
+            first.tick(Duration.ZERO);
+            assertThat(runs).hasValue(1);
+            second.tick(ofSeconds(21));
+        });
+    }
+
+    @Test
+    void eachTenantHasItsOwnMark() throws Exception {
+        assertRuns(3, List.of(ForTenant.class, EachTenant.class), (first, late) -> {
+            first.tick(Duration.ZERO);
+            late.tick(ofSeconds(1));
         });
     }
 

@@ -1,14 +1,19 @@
 package dev.holdfast.spring.internal.advice;
 
+import dev.holdfast.spring.internal.OptionalLibraries;
+import dev.holdfast.spring.internal.method.JobSchedule;
 import dev.holdfast.spring.internal.method.LockAnnotations;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.method.LockedMethods;
+import dev.holdfast.spring.internal.method.MinimumHolds;
 import dev.holdfast.spring.internal.reactive.ReactiveLocking;
 import dev.holdfast.spring.internal.tick.Cron;
 import dev.holdfast.spring.internal.tick.CronJob;
 import dev.holdfast.spring.internal.tick.DefaultRetry;
 import dev.holdfast.spring.internal.tick.SchedulerCalls;
 import dev.holdfast.spring.internal.tick.Tick;
+import dev.holdfast.spring.internal.tick.TickLog;
+import dev.holdfast.spring.internal.tick.TickMetrics;
 import java.lang.reflect.Method;
 import java.time.Clock;
 import java.time.ZoneId;
@@ -17,6 +22,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -30,15 +36,11 @@ import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.beans.factory.config.EmbeddedValueResolver;
 import org.springframework.core.KotlinDetector;
-import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.ScheduledAnnotationBeanPostProcessor;
-import org.springframework.scheduling.annotation.Schedules;
 import org.springframework.scheduling.config.TaskSchedulerRouter;
-import org.springframework.scheduling.support.CronExpression;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 import org.springframework.util.function.SingletonSupplier;
@@ -55,6 +57,9 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
     /** The jobs that wait for the scheduler's clock. To ask for the scheduler earlier could cause a circular reference. */
     private final List<SingletonSupplier<CronJob>> early = new CopyOnWriteArrayList<>();
 
+    /** The classes of the beans that exist at startup, whose scheduled methods may call locked ones. */
+    private final Set<Class<?>> types = ConcurrentHashMap.newKeySet();
+
     private volatile boolean started;
 
     public ScheduledMethods(LockedMethods methods, ConfigurableListableBeanFactory beans) {
@@ -66,6 +71,9 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
+        if (!started) {
+            types.add(type);
+        }
         Advised proxy = LockInterceptor.proxyIn(bean);
         if (bean instanceof AopInfrastructureBean
                 || (proxy == null && !methods.hasValidated(type))
@@ -73,10 +81,8 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
             return bean;
         }
         for (Method method : LockAnnotations.methodsOf(type)) {
-            Set<Scheduled> schedules =
-                    AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class, Schedules.class);
-            if (schedules.stream()
-                    .allMatch(each -> resolve(each.cron()).equals(Scheduled.CRON_DISABLED) && !hasInterval(each))) {
+            JobSchedule schedule = new JobSchedule(method, beans);
+            if (schedule.isDisabled()) {
                 continue;
             }
             if (proxy == null) {
@@ -85,7 +91,7 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
                         "Spring would schedule the bean " + name + " without its proxy, and so without the lock. That"
                                 + " happens in a circular reference; inject the bean there with @Lazy");
             }
-            prepare(methods.get(method, type), schedules, proxy, name);
+            prepare(methods.get(method, type), schedule, proxy, name);
         }
         return bean;
     }
@@ -94,11 +100,9 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
         return beans.getBeanNamesForType(ScheduledAnnotationBeanPostProcessor.class, false, false).length > 0;
     }
 
-    private void prepare(LockedMethod job, Set<Scheduled> schedules, Advised proxy, String bean) {
-        List<Scheduled> crons = schedules.stream()
-                .filter(each -> CronExpression.isValidExpression(resolve(each.cron())))
-                .toList();
-        if (!job.isExclusive() || (crons.isEmpty() && schedules.stream().noneMatch(this::hasInterval))) {
+    private void prepare(LockedMethod job, JobSchedule schedule, Advised proxy, String bean) {
+        boolean hasCron = !schedule.crons().isEmpty();
+        if (!job.isExclusive() || !(hasCron || schedule.hasInterval())) {
             return;
         }
         if (!job.skipIfBusy() && !job.statesWait()) {
@@ -108,9 +112,10 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
                             + " true with a cron schedule runs it once per tick, and waitUpTo = \"10s\" keeps a run on"
                             + " each instance");
         }
-        if (job.skipIfBusy() && !crons.isEmpty()) {
+        MinimumHolds.checkJob(job, schedule);
+        if (job.skipIfBusy() && hasCron) {
             SchedulerCalls.requireRecognized(job);
-            SingletonSupplier<CronJob> ticks = SingletonSupplier.of(() -> start(job, crons, bean));
+            SingletonSupplier<CronJob> ticks = SingletonSupplier.of(() -> start(job, schedule, bean));
             proxy.addAdvisor(0, new TickAdvisor(job, () -> ticks.obtain().take()));
             if (started) {
                 ticks.obtain();
@@ -125,24 +130,34 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
         started = true;
         early.forEach(SingletonSupplier::obtain);
         early.clear();
+        if (isScheduling()) {
+            MinimumHolds.checkCallers(types, methods, beans);
+        }
+        types.clear();
     }
 
     /** A schedule without a zone has that of the scheduler's clock, which a later change of the default does not affect. */
-    private CronJob start(LockedMethod job, List<Scheduled> schedules, String bean) {
-        Clock clock = scheduler(schedules.get(0)).map(TaskScheduler::getClock).orElseGet(Clock::systemDefaultZone);
+    private CronJob start(LockedMethod job, JobSchedule schedule, String bean) {
+        Clock clock = scheduler(schedule.resolve(schedule.crons().get(0).scheduler()))
+                .map(TaskScheduler::getClock)
+                .orElseGet(Clock::systemDefaultZone);
         List<Cron> crons = new ArrayList<>();
-        for (Scheduled schedule : schedules) {
-            String stated = resolve(schedule.zone());
+        for (Scheduled each : schedule.crons()) {
+            String stated = schedule.resolve(each.zone());
             ZoneId zone = stated.isBlank()
                     ? clock.getZone()
                     : StringUtils.parseTimeZoneString(stated).toZoneId();
-            crons.add(new Cron(bean, job.method().getName(), resolve(schedule.cron()), zone));
+            crons.add(new Cron(bean, job.method().getName(), schedule.resolve(each.cron()), zone));
         }
-        return new CronJob(crons, clock, retry);
+        TickLog log = new TickLog(job);
+        if (OptionalLibraries.MICROMETER) {
+            TickMetrics.bind(log, bean + "." + job.method().getName(), beans);
+        }
+        return new CronJob(crons, clock, retry, log);
     }
 
-    private Optional<TaskScheduler> scheduler(Scheduled schedule) {
-        return schedulerNamed(resolve(schedule.scheduler()))
+    private Optional<TaskScheduler> scheduler(String stated) {
+        return schedulerNamed(stated)
                 .or(() -> Optional.ofNullable(
                         beans.getBeanProvider(TaskScheduler.class).getIfUnique()))
                 .or(() -> schedulerNamed(TaskSchedulerRouter.DEFAULT_TASK_SCHEDULER_BEAN_NAME));
@@ -152,17 +167,6 @@ public final class ScheduledMethods implements BeanPostProcessor, SmartInitializ
         return beans.containsBean(name) && beans.getBean(name) instanceof TaskScheduler scheduler
                 ? Optional.of(scheduler)
                 : Optional.empty();
-    }
-
-    private boolean hasInterval(Scheduled schedule) {
-        return schedule.fixedRate() >= 0
-                || schedule.fixedDelay() >= 0
-                || !resolve(schedule.fixedRateString()).isBlank()
-                || !resolve(schedule.fixedDelayString()).isBlank();
-    }
-
-    private String resolve(String text) {
-        return Objects.requireNonNullElse(new EmbeddedValueResolver(beans).resolveStringValue(text), "");
     }
 
     @SuppressWarnings("serial")

@@ -11,7 +11,7 @@ import dev.holdfast.spring.internal.scope.CallOwner;
 import dev.holdfast.spring.internal.scope.LockScope;
 import dev.holdfast.spring.internal.scope.SharedPermit;
 import dev.holdfast.spring.internal.scope.ThreadScopes;
-import dev.holdfast.spring.internal.tick.Tick;
+import dev.holdfast.spring.internal.tick.TickMark;
 import java.lang.reflect.Method;
 import java.util.HashMap;
 import java.util.List;
@@ -32,16 +32,11 @@ final class ScopeAcquisition {
      * @param beforeNewLock can refuse an exclusive lock that the call does not reenter; the call then holds nothing
      */
     static @Nullable LockScope acquire(
-            LockedMethod method,
-            List<LockRequest> unclaimed,
-            Tick tick,
-            CallGuard guard,
-            Consumer<String> beforeNewLock,
-            Method declared)
+            LockedMethod method, TickMark mark, CallGuard guard, Consumer<String> beforeNewLock, Method declared)
             throws InterruptedException {
         LockClient client = method.client();
         try {
-            List<LockRequest> requests = tick.claim(method, unclaimed).orElse(null);
+            List<LockRequest> requests = mark.claim().orElse(null);
             if (requests == null) {
                 return null;
             }

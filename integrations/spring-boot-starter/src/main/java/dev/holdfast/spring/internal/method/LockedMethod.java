@@ -142,6 +142,11 @@ public final class LockedMethod {
         return settings.statesWait();
     }
 
+    /** Returns whether the method skips only a call that overlaps another, and the application has not said so. */
+    boolean leavesMinimumHoldOpen() {
+        return skipIfBusy() && isExclusive() && !settings.statesMinimumHold();
+    }
+
     /** Returns how long a call retries in an outage. At most one of the two attributes is positive. */
     public Duration retryTime() {
         return settings.waitUpTo().plus(settings.retryFor());

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -109,6 +110,11 @@ public final class LockedMethods implements BeanPostProcessor, SmartInitializing
 
     public LockedMethod get(MethodInvocation call) {
         return get(call.getMethod(), AopUtils.getTargetClass(Objects.requireNonNull(call.getThis())));
+    }
+
+    /** Returns the annotated methods of the beans that have been initialized. */
+    Stream<LockedMethod> all() {
+        return validated.values().stream().flatMap(List::stream);
     }
 
     /** Returns whether a bean of this class has been initialized, and has annotated methods. */

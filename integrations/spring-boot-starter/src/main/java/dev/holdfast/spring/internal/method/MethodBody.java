@@ -18,15 +18,21 @@ import org.springframework.asm.Opcodes;
 import org.springframework.asm.SpringAsmInfo;
 import org.springframework.asm.Type;
 
-/** What the bytecode of one method of a bean's class shows about its calls on objects of that class. */
+/** What the bytecode of one method of a bean's class shows about its calls. */
 final class MethodBody extends MethodVisitor {
     /**
-     * A call on an object of the bean's class.
+     * A call of a method.
      *
      * @param signature the method's name and descriptor
      * @param direct whether the call names the class of the method, as {@code super} does
      */
-    record Call(String owner, String signature, boolean direct) {}
+    record Call(String owner, String signature, boolean direct) {
+        boolean mayLock() {
+            String method = signature.substring(0, signature.indexOf('('));
+            return LOCKING.matcher(owner.substring(owner.lastIndexOf('/') + 1) + "." + method)
+                    .matches();
+        }
+    }
 
     /** Matches the class and method of a call that may take a lock, such as Lock.lock or a helper's withLock. */
     private static final Pattern LOCKING = Pattern.compile("(?!CurrentLock\\.).*(Lock|\\.lock).*");
@@ -36,14 +42,17 @@ final class MethodBody extends MethodVisitor {
     final String owner;
     final String name;
     final String signature;
+
+    /** The calls on objects of the bean's class. */
     final List<Call> calls = new ArrayList<>();
+
+    /** The calls of methods of other classes. */
+    final List<Call> outsideCalls = new ArrayList<>();
 
     /** Whether the method has a reference of its class that may be another object than {@code this}, such as a proxy. */
     boolean hasOtherInstance;
 
-    boolean takesLock;
     boolean isAnnotated;
-    boolean isScheduled;
     boolean returnsTimeLimit;
 
     private final int access;
@@ -101,7 +110,6 @@ final class MethodBody extends MethodVisitor {
     @Override
     public @Nullable AnnotationVisitor visitAnnotation(String descriptor, boolean atRuntime) {
         isAnnotated |= atRuntime;
-        isScheduled |= descriptor.startsWith("Lorg/springframework/scheduling/annotation/Schedule");
         return null;
     }
 
@@ -130,12 +138,11 @@ final class MethodBody extends MethodVisitor {
     public void visitMethodInsn(int opcode, String type, String method, String descriptor, boolean onInterface) {
         obtains(Type.getReturnType(descriptor).getDescriptor());
         afterTimeLimit = type.equals("java/util/concurrent/CompletableFuture") && TIME_LIMITS.contains(method);
-        takesLock |= !hierarchy.contains(type)
-                && LOCKING.matcher(type.substring(type.lastIndexOf('/') + 1) + "." + method)
-                        .matches();
         boolean direct = opcode == Opcodes.INVOKESPECIAL;
         if (direct ? hierarchy.contains(type) && !method.equals("<init>") : type.equals(owner)) {
             calls.add(new Call(type, method + descriptor, direct));
+        } else if (!hierarchy.contains(type)) {
+            outsideCalls.add(new Call(type, method + descriptor, direct));
         }
     }
 

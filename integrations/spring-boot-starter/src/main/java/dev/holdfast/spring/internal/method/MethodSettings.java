@@ -7,6 +7,7 @@ import java.util.List;
  * The merged attributes of a method's annotations.
  *
  * @param statesWait whether an annotation sets {@code waitUpTo}
+ * @param statesMinimumHold whether an annotation sets {@code holdAtLeast}, which may be zero
  * @param onCancel either "finish" or "cancel", or empty if the application has not chosen
  * @param client the name of the client's bean, or empty for the only or primary client
  */
@@ -14,6 +15,7 @@ record MethodSettings(
         List<NamedLock> locks,
         Duration waitUpTo,
         boolean statesWait,
+        boolean statesMinimumHold,
         Duration retryFor,
         boolean skipIfBusy,
         int permits,

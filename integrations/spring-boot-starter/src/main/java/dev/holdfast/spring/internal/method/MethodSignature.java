@@ -65,7 +65,8 @@ public final class MethodSignature {
         Assert.isTrue(
                 (method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) == 0,
                 "a Spring proxy cannot intercept a private, static or final method; make it public and non-final");
-        requireFinishedResult(ResolvableType.forMethodReturnType(method, targetClass));
+        ResolvableType result = ResolvableType.forMethodReturnType(method, targetClass);
+        requireFinishedResult(result);
         Class<?> type = method.getReturnType();
         if (KotlinDetector.isSuspendingFunction(method)) {
             checkSuspending(method, skipIfBusy);
@@ -77,11 +78,14 @@ public final class MethodSignature {
                             || type == CompletionStage.class
                             || (type == Future.class && AnnotatedElementUtils.hasAnnotation(method, Async.class)),
                     "the completion of a " + type.getSimpleName() + " cannot be observed; return a CompletableFuture");
-        } else {
             Assert.isTrue(
-                    isReactive(method) || !isReactiveType(type),
-                    "the reactive type " + type.getName() + " is not supported; return a Mono or a Flux");
+                    !skipIfBusy || result.resolveGeneric() == Void.class,
+                    "skipIfBusy has no result for the future; return a CompletableFuture<Void>");
+            return;
         }
+        Assert.isTrue(
+                isReactive(method) || !isReactiveType(type),
+                "the reactive type " + type.getName() + " is not supported; return a Mono or a Flux");
         Assert.isTrue(
                 !skipIfBusy || isReactive(method) || type == void.class || type == Optional.class,
                 "skipIfBusy has no result to return; return void or an Optional");
@@ -102,7 +106,7 @@ public final class MethodSignature {
         }
     }
 
-    private static Stream<Class<?>> withSupertypes(Class<?> type) {
+    static Stream<Class<?>> withSupertypes(Class<?> type) {
         Stream<Class<?>> direct =
                 Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
         return Stream.concat(Stream.of(type), direct.flatMap(MethodSignature::withSupertypes));

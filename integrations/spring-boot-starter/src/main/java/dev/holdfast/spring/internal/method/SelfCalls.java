@@ -70,20 +70,16 @@ final class SelfCalls {
     private void checkCallsOf(MethodBody entry, @Nullable LockedMethod holder) {
         Set<MethodBody> reached = new LinkedHashSet<>();
         follow(entry, reached);
-        if (reached.stream().anyMatch(body -> body.takesLock)) {
+        if (reached.stream().anyMatch(body -> body.outsideCalls.stream().anyMatch(MethodBody.Call::mayLock))) {
             return;
         }
         for (MethodBody body : reached) {
             LockedMethod needed = lockedMethod(body);
             if (needed != null && (holder == null || !holder.mayHoldLocksOf(needed))) {
-                // Only a lock on the scheduled method itself knows the tick.
-                String remedy =
-                        entry.isScheduled && holder == null && needed.method().getParameterCount() == 0
-                                ? "Move @DistributedLock to " + entry.name
-                                : "Move the annotated method to another bean, and call it there";
                 throw LockedMethods.refusal(
                         needed.method(),
-                        entry.name + " calls it on this, which bypasses Spring's proxy and takes no lock. " + remedy);
+                        entry.name + " calls it on this, which bypasses Spring's proxy and takes no lock. Move the"
+                                + " annotated method to another bean, and call it there");
             }
         }
     }

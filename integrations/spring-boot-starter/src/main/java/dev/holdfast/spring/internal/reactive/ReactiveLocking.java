@@ -7,6 +7,7 @@ import dev.holdfast.spring.DistributedLock;
 import dev.holdfast.spring.internal.method.LockedMethod;
 import dev.holdfast.spring.internal.scope.ReactiveBinding;
 import dev.holdfast.spring.internal.tick.Tick;
+import dev.holdfast.spring.internal.tick.TickMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -44,9 +45,8 @@ public final class ReactiveLocking {
         return asDeclared(method, Flux.deferContextual(context -> {
             var requests = method.requests(Objects.requireNonNull(call.getThis()), call.getArguments());
             Tick tick = Objects.requireNonNull(context.getOrDefault(method, Tick.of(call)));
-            return tick.needsMark(method)
-                    ? claimAndLock(method, call, requests, tick)
-                    : lock(method, call, requests, tick);
+            TickMark mark = tick.markFor(method, requests);
+            return mark.isNeeded() ? claimAndLock(method, call, mark) : lock(method, call, requests, mark);
         }));
     }
 
@@ -58,22 +58,21 @@ public final class ReactiveLocking {
     }
 
     /** The claim and the return of a mark block, so they run on other threads than Reactor's own. */
-    private static Flux<Object> claimAndLock(
-            LockedMethod method, MethodInvocation call, List<LockRequest> requests, Tick tick) {
-        Mono<Void> giveBack = Mono.<Void>fromRunnable(tick::giveBack).subscribeOn(Schedulers.boundedElastic());
-        Mono<Optional<List<LockRequest>>> claim = Mono.fromCallable(() -> tick.claim(method, requests))
-                .doOnDiscard(Optional.class, claimedAfterCancellation -> tick.giveBack())
+    private static Flux<Object> claimAndLock(LockedMethod method, MethodInvocation call, TickMark mark) {
+        Mono<Void> giveBack = Mono.<Void>fromRunnable(mark::giveBack).subscribeOn(Schedulers.boundedElastic());
+        Mono<Optional<List<LockRequest>>> claim = Mono.fromCallable(mark::claim)
+                .doOnDiscard(Optional.class, claimedAfterCancellation -> mark.giveBack())
                 .subscribeOn(Schedulers.boundedElastic());
         return Flux.usingWhen(
-                Mono.just(tick),
+                Mono.just(mark),
                 ignored -> claim.flatMapMany(claimed -> claimed.isPresent()
-                        ? lock(method, call, claimed.get(), tick)
-                        : Mono.fromRunnable(() -> method.log().skipped(requests))),
+                        ? lock(method, call, claimed.get(), mark)
+                        : Mono.fromRunnable(mark::skipped)),
                 ignored -> giveBack);
     }
 
     private static Flux<Object> lock(
-            LockedMethod method, MethodInvocation call, List<LockRequest> requests, Tick tick) {
+            LockedMethod method, MethodInvocation call, List<LockRequest> requests, TickMark mark) {
         return Flux.deferContextual(context -> {
             long startedAt = System.nanoTime();
             ReactiveScope scope = new ReactiveScope(method, context);
@@ -85,8 +84,8 @@ public final class ReactiveLocking {
                     .concatMap(scope::acquire, 0)
                     .then(Mono.just(call))
                     .onErrorComplete(failure -> method.skipIfBusy() && failure instanceof LockTimeoutException)
-                    .switchIfEmpty(Mono.fromRunnable(() -> method.log().skipped(requests)))
-                    .delayUntil(granted -> scope.start() ? Mono.fromRunnable(tick::begin) : Mono.never())
+                    .switchIfEmpty(Mono.fromRunnable(mark::skipped))
+                    .delayUntil(granted -> scope.start() ? Mono.fromRunnable(mark::begin) : Mono.never())
                     .flatMapMany(granted -> proceed(granted, granted.getArguments()))
                     .takeUntilOther(scope.lost())
                     .concatWith(Mono.fromRunnable(scope::ensureHeldAfterWork))

@@ -1,5 +1,6 @@
 package dev.holdfast.spring.internal.tick;
 
+import dev.holdfast.spring.internal.tick.Tick.Due;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -24,10 +25,9 @@ public final class CronJob {
     /** How soon a call follows another that has taken its tick. */
     private static final Duration FOLLOWING = Duration.ofSeconds(5);
 
-    private record Due(Cron cron, Instant time) {}
-
     private final Clock clock;
     private final DefaultRetry retry;
+    private final TickLog log;
 
     /** The last tick that a call has taken from each schedule, or else the time of the start. */
     private final Map<Cron, Instant> taken = new LinkedHashMap<>();
@@ -35,9 +35,10 @@ public final class CronJob {
     private @Nullable Due repeated;
     private Instant repeatUntil = Instant.MIN;
 
-    public CronJob(List<Cron> schedules, Clock clock, DefaultRetry retry) {
+    public CronJob(List<Cron> schedules, Clock clock, DefaultRetry retry, TickLog log) {
         this.clock = clock;
         this.retry = retry;
+        this.log = log;
         schedules.forEach(cron -> taken.put(cron, clock.instant()));
     }
 
@@ -59,14 +60,26 @@ public final class CronJob {
                 repeatUntil = (due.time().isAfter(now) ? due.time() : now).plus(FOLLOWING);
             }
         }
-        return due == null ? Tick.NONE : new Tick(due.cron(), due.time(), clock, retry);
+        return new Tick(due);
     }
 
-    private static Optional<Due> due(Cron cron, Instant since, Instant now) {
+    Instant now() {
+        return clock.instant();
+    }
+
+    DefaultRetry retry() {
+        return retry;
+    }
+
+    TickLog log() {
+        return log;
+    }
+
+    private Optional<Due> due(Cron cron, Instant since, Instant now) {
         Instant latest = cron.latest(since, now);
         Instant next = cron.after(latest);
         Duration tolerance = Duration.between(latest, next).dividedBy(EARLY_DIVISOR);
         Instant tick = Duration.between(now, next).compareTo(tolerance) < 0 ? next : latest;
-        return tick.equals(since) ? Optional.empty() : Optional.of(new Due(cron, tick));
+        return tick.equals(since) ? Optional.empty() : Optional.of(new Due(this, cron, tick));
     }
 }

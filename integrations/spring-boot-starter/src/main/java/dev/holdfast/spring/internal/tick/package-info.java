@@ -6,7 +6,8 @@
  * In the other order, an instance that asks for an old tick could hold the job's lock just when another asks for a new one.
  *
  * <p>{@link SchedulerCalls} recognizes the scheduler, {@link CronJob} finds the tick of its call, {@link Cron} names the
- * mark, and {@link Tick} claims it.
+ * mark, and {@link TickMark} claims it. A call with the mark but without the job's lock has kept the other instances out, so
+ * {@link TickLog} warns of it.
  */
 @NullMarked
 package dev.holdfast.spring.internal.tick;
