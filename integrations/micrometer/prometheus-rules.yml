@@ -1,4 +1,4 @@
-# Prometheus alerts for Holdfast's meters. Each alert keeps the labels of its series, including the instance.
+# Prometheus alerts for Holdfast's meters. Each alert but the last keeps the labels of its series, including the instance.
 #
 # increase() cannot see an event that precedes the first scrape of its series, such as a failed call at startup.
 # The second line of each counter's expression covers that event, and tolerates an hour without scrapes.
@@ -49,3 +49,14 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has held a lock for {{ $value | humanizeDuration }}; its work may hang"
+
+      # A later instance can still run a blocked tick, so this rule compares all instances. It fires for an hour.
+      - alert: HoldfastTickMissed
+        expr: |
+          max by (namespace, job, method) (max_over_time(holdfast_tick_last_seconds{outcome="blocked"}[1h]) > time() - 3600)
+          > max by (namespace, job, method) (max_over_time(holdfast_tick_last_seconds{outcome="started"}[2h]))
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No instance has run the tick {{ $value | humanizeTimestamp }} of {{ $labels.method }}; the warning 'Could not start the tick' names its lock's holder"

@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests {@code prometheus-rules.yml} against the scrapes of a client that goes through every alerting condition. */
 class PrometheusRulesTest {
     private static final Path RULES = Path.of("prometheus-rules.yml").toAbsolutePath();
-    private static final Pattern SELECTOR = Pattern.compile("(holdfast_\\w+)(?:\\{(\\w+)(=~|=)\"([^\"]+)\"})?");
+    private static final Pattern SELECTOR = Pattern.compile("(holdfast_lock_\\w+)(?:\\{(\\w+)(=~|=)\"([^\"]+)\"})?");
 
     private final VirtualTime time = new VirtualTime();
     private final MemoryServer.Link link = MemoryServer.durable(time).link();
@@ -127,10 +127,6 @@ class PrometheusRulesTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void promtoolRaisesEveryAlertOnlyForTheFailedInstances(boolean grouped, @TempDir Path directory) throws Exception {
-        assumeTrue(
-                Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
-                        .anyMatch(folder -> new File(folder, "promtool").canExecute()),
-                "promtool is not installed");
         Scrapes scrapes = scrapes(grouped);
         List<String> input = new ArrayList<>();
         input.addAll(history("healthy", scrapes.healthy(), scrapes.healthy()));
@@ -139,7 +135,7 @@ class PrometheusRulesTest {
         // One failed scrape must not make an old loss look new.
         input.add(
                 "{series: 'holdfast_lock_losses_total{instance=\"gap\",cause=\"revoked\"}', values: '1x11 stale 1x7'}");
-        List<String> alerts = Pattern.compile("- alert: (\\w+)")
+        List<String> alerts = Pattern.compile("- alert: (?!HoldfastTickMissed)(\\w+)")
                 .matcher(Files.readString(RULES))
                 .results()
                 .flatMap(alert -> Stream.of("failing", "started")
@@ -147,7 +143,7 @@ class PrometheusRulesTest {
                                 .formatted(alert.group(1), instance)))
                 .toList();
         assertThat(alerts).hasSize(10);
-        Path test = Files.writeString(directory.resolve("test.yml"), """
+        assertPromtoolAccepts(directory, """
                 rule_files: ['%s']
                 tests:
                   - interval: 1m
@@ -157,9 +153,38 @@ class PrometheusRulesTest {
                       - {expr: 'group by (alertname, instance) (ALERTS)', eval_time: 11m, exp_samples: [%s]}
                       - {expr: 'ALERTS{instance="gap"}', eval_time: 17m, exp_samples: []}
                       - {expr: 'ALERTS{alertname!="HoldfastLockHeldTooLong"}', eval_time: 18m, exp_samples: []}
-                """.formatted(
-                        RULES, String.join(", ", input), String.join(", ", alerts)));
+                """.formatted(RULES, String.join(", ", input), String.join(", ", alerts)));
+    }
 
+    /** The starter publishes these series. Instance a is blocked at 300 s, and b runs that tick of one job, and restarts. */
+    @Test
+    void aTickIsMissedOnlyIfNoInstanceHasStartedIt(@TempDir Path directory) throws Exception {
+        assertPromtoolAccepts(directory, """
+                rule_files: ['RULES']
+                tests:
+                  - interval: 1m
+                    input_series:
+                      - {series: 'TICK{instance="a",method="missed",outcome="blocked"}', values: '0x4 300x200'}
+                      - {series: 'TICK{instance="a",method="missed",outcome="started"}', values: '60x205'}
+                      - {series: 'TICK{instance="a",method="late",outcome="blocked"}', values: '0x4 300x200'}
+                      - {series: 'TICK{instance="a",method="late",outcome="started"}', values: '0x205'}
+                      - {series: 'TICK{instance="b",method="late",outcome="started"}', values: '0x5 300x3 0x195'}
+                    promql_expr_test:
+                      - {expr: ALERTS, eval_time: 4m, exp_samples: []}
+                      - {expr: 'group by (method) (ALERTS{alertstate="firing"})', eval_time: 6m, exp_samples: [MISSED]}
+                      - {expr: 'group by (method) (ALERTS)', eval_time: 60m, exp_samples: [MISSED]}
+                      - {expr: ALERTS, eval_time: 200m, exp_samples: []}
+                """.replace("TICK", "holdfast_tick_last_seconds")
+                .replace("MISSED", "{labels: '{method=\"missed\"}', value: 1}")
+                .replace("RULES", RULES.toString()));
+    }
+
+    private static void assertPromtoolAccepts(Path directory, String text) throws Exception {
+        assumeTrue(
+                Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
+                        .anyMatch(folder -> new File(folder, "promtool").canExecute()),
+                "promtool is not installed");
+        Path test = Files.writeString(directory.resolve("test.yml"), text);
         Process promtool = new ProcessBuilder("promtool", "test", "rules", test.toString())
                 .redirectErrorStream(true)
                 .start();
