@@ -3,14 +3,16 @@ package dev.holdfast.lock;
 import dev.holdfast.lock.internal.Names;
 import dev.holdfast.lock.internal.engine.LockEngine;
 import dev.holdfast.lock.internal.engine.request.RequestSpec;
+import dev.holdfast.lock.internal.hooks.ViewLease;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
+import org.jspecify.annotations.Nullable;
 
 /** Presents one distributed lock as a reentrant, thread-owned {@link Lock}. See {@link LockClient#asLock}. */
-final class LockView implements Lock {
+final class LockView implements Lock, ViewLease {
     /** The two views of one lock. */
     record Pair(Lock readLock, Lock writeLock) implements ReadWriteLock {}
 
@@ -92,6 +94,11 @@ final class LockView implements Lock {
     @Override
     public void unlock() {
         engine.unlockView(request.spec());
+    }
+
+    @Override
+    public @Nullable Lease leaseOfCurrentThread() {
+        return engine.viewLease(request.name());
     }
 
     @Override

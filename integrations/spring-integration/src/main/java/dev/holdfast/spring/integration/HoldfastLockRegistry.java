@@ -1,18 +1,23 @@
 package dev.holdfast.spring.integration;
 
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.internal.hooks.ViewLease;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.locks.Lock;
 import java.util.function.UnaryOperator;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.integration.support.locks.RenewableLockRegistry;
 
 /**
  * Implements Spring Integration's {@link LockRegistry} with a Holdfast client, which the application closes. The locks
  * behave as {@link LockClient#asLock} describes. The registry caches nothing, so it needs no expiry, and is thread-safe.
  */
-public final class HoldfastLockRegistry implements LockRegistry<Lock> {
+public final class HoldfastLockRegistry implements LockRegistry<Lock>, RenewableLockRegistry<Lock> {
     private final LockClient client;
     private final UnaryOperator<LockRequest> settings;
 
@@ -35,5 +40,31 @@ public final class HoldfastLockRegistry implements LockRegistry<Lock> {
                     + key.getClass().getName());
         }
         return client.asLock(settings.apply(LockRequest.of(key.toString())));
+    }
+
+    /**
+     * Checks that the current thread still holds the lock. Sends no request, because the client renews the lease in the
+     * background, and notices a revocation at its next renewal. Extends neither a fixed lease nor {@code maxHold}.
+     *
+     * @throws IllegalStateException if the current thread does not hold the lock, or if the lock is lost
+     */
+    @Override
+    public void renewLock(Object key) {
+        Lock lock = obtain(key);
+        Lease lease = ((ViewLease) lock).leaseOfCurrentThread();
+        if (lease == null) {
+            throw new IllegalStateException("Cannot renew " + lock + ", because the current thread does not hold it");
+        }
+        try {
+            lease.ensureHeld();
+        } catch (LeaseLostException e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        }
+    }
+
+    /** Behaves like {@link #renewLock(Object)}, and ignores {@code ttl}, because the request sets the lease. */
+    @Override
+    public void renewLock(Object key, Duration ttl) {
+        renewLock(key);
     }
 }

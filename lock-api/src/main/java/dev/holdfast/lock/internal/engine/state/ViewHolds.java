@@ -101,6 +101,12 @@ public final class ViewHolds implements MaintenanceLoop.Job {
         return true;
     }
 
+    /** Returns the lease on which the current thread's holds rest, or null if it has none. */
+    public @Nullable Lease leaseOfCurrentThread(String name) {
+        Holder holder = find(name, other -> other.thread == Thread.currentThread());
+        return holder == null ? null : holder.lease;
+    }
+
     /** Ends one hold of the current thread. Returns the lease to release if that was its last hold, and else null. */
     public @Nullable Lease exit(String name, boolean shared) {
         Holder holder = find(name, other -> other.thread == Thread.currentThread());

@@ -1,0 +1,12 @@
+package dev.holdfast.lock.internal.hooks;
+
+import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LockClient;
+import org.jspecify.annotations.Nullable;
+
+/** Implemented by the results of {@link LockClient#asLock}. */
+public interface ViewLease {
+    /** Returns the lease of the current thread, even if it is lost, or null unless the thread has locked a view of this lock. */
+    @Nullable
+    Lease leaseOfCurrentThread();
+}
