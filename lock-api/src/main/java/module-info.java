@@ -8,8 +8,8 @@ module dev.holdfast.lock {
     exports dev.holdfast.lock.memory;
     exports dev.holdfast.lock.spi;
     exports dev.holdfast.lock.spi.support;
-    // Only for the TCK and the Spring Boot starter. A qualified export would not reach them on the class path, where
-    // Maven puts them for the tests of a modular project.
+    // Only for Holdfast's own modules. A qualified export would not reach them on the class path, where Maven puts
+    // them for the tests of a modular project.
     exports dev.holdfast.lock.internal.hooks;
     exports dev.holdfast.lock.internal.memory;
 

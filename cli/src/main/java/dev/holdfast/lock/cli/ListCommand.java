@@ -2,10 +2,10 @@ package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.cli.text.Text;
+import dev.holdfast.lock.internal.hooks.Listing;
+import dev.holdfast.lock.internal.hooks.Overview;
 import java.io.PrintWriter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -22,8 +22,9 @@ import picocli.CommandLine.Parameters;
             "Shows the holder or the readers, and the waiters of a lock, as far as the backend knows them. Without --name,"
                     + " shows all held locks of the namespace.",
             "Each holder is shown by the ID that 'holdfast release --holder' takes: its owner ID (Lease.id(),"
-                    + " HOLDFAST_LEASE) or, for a named lock on MySQL, its connection. Its label follows, if it has one;"
-                    + " for a named lock that is the client's address.",
+                    + " HOLDFAST_LEASE) or, for a named lock on MySQL, its connection. Its label follows, which for a named"
+                    + " lock is the client's address, and the time at which it asked for the lock.",
+            "For each cron job of the Spring Boot starter, shows the last run, if the backend can list its locks.",
             "Example: holdfast list --name nightly redis://host"
         })
 final class ListCommand implements Callable<Integer> {
@@ -64,9 +65,9 @@ final class ListCommand implements Callable<Integer> {
         List<String> names = names();
         String resolved = UriArgument.resolve(uri);
         try (LockClient locks = UriArgument.openToInspect(resolved)) {
-            Optional<List<LockStatus>> found = names.isEmpty() ? locks.heldLocks() : inspect(locks, names);
+            Optional<Overview> found = name == null ? Overview.ofAll(locks) : Overview.of(locks, name, names);
             if (found.isPresent()) {
-                print(locks, found.get(), namespaceOf(resolved));
+                print(found.get(), namespaceOf(resolved));
             } else {
                 // Standard output stays empty, so that a JSON consumer does not read the message.
                 PrintWriter to = format == Format.JSON ? err : out;
@@ -92,41 +93,29 @@ final class ListCommand implements Callable<Integer> {
         return List.of();
     }
 
-    private static Optional<List<LockStatus>> inspect(LockClient locks, List<String> names)
-            throws InterruptedException {
-        List<LockStatus> found = new ArrayList<>();
-        for (String lock : names) {
-            locks.inspect(lock).ifPresent(found::add);
-        }
-        return found.isEmpty() ? Optional.empty() : Optional.of(found);
-    }
-
     private static String namespaceOf(String uri) {
         return Text.printable(
                 LockOptions.parse(uri).option(LockOptions.NAMESPACE.name()).orElse(LockOptions.NAMESPACE.fallback()));
     }
 
-    private void print(LockClient client, List<LockStatus> found, String namespace) throws InterruptedException {
-        List<Listing> locks = new ArrayList<>();
-        for (LockStatus status : found) {
-            locks.add(Listing.of(client, status));
-        }
+    private void print(Overview found, String namespace) {
         if (format == Format.JSON) {
-            out.println(StatusJson.of(locks));
-        } else if (locks.isEmpty()) {
-            out.println("no lock is held in namespace " + namespace);
-        } else {
-            for (Listing lock : locks) {
-                if (name == null || permits != null) {
-                    out.println("lock:    " + Text.printable(lock.status().name()));
-                }
-                lock.lines().forEach(out::println);
-            }
-            if (found.stream().allMatch(status -> status.holder().isEmpty())) {
-                // Scripts read the lines on standard output.
-                err.println("holdfast: no holder was found in namespace " + namespace);
-                err.flush();
-            }
+            out.println(ListingFormat.json(found.toMap()));
+            return;
         }
+        for (Listing lock : found.locks()) {
+            if (name == null || permits != null) {
+                out.println("lock:    " + Text.printable(lock.status().name()));
+            }
+            ListingFormat.lines(lock).forEach(out::println);
+        }
+        if (found.locks().isEmpty()) {
+            out.println("no lock is held in namespace " + namespace);
+        } else if (found.locks().stream().allMatch(lock -> lock.holders().isEmpty())) {
+            // Scripts read the lines on standard output.
+            err.println("holdfast: no holder was found in namespace " + namespace);
+            err.flush();
+        }
+        found.lastRuns().orElse(List.of()).forEach(run -> out.println(ListingFormat.line(run)));
     }
 }

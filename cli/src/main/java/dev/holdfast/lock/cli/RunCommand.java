@@ -16,6 +16,7 @@ import dev.holdfast.lock.cli.process.ShutdownGuard;
 import dev.holdfast.lock.cli.process.Supervisor;
 import dev.holdfast.lock.cli.text.NativeText;
 import dev.holdfast.lock.cli.text.Text;
+import dev.holdfast.lock.internal.hooks.Listing;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.AccessDeniedException;
@@ -275,7 +276,7 @@ final class RunCommand implements Callable<Integer> {
                 .limit(MAX_NAMED_READERS)
                 .map(reader -> reader.label().orElse(reader.id()))
                 .toList();
-        return Optional.of("it now has " + lock.readerCount() + ": " + String.join(", ", readers)
+        return Optional.of("it now has " + ListingFormat.readerCount(lock) + ": " + String.join(", ", readers)
                 + (readers.size() < lock.holders().size() ? ", ..." : ""));
     }
 

@@ -8,8 +8,11 @@ import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.internal.hooks.Mark;
+import dev.holdfast.lock.testing.Wait;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 class ListCommandTest {
@@ -48,6 +51,60 @@ class ListCommandTest {
                     locks("list", "--name=free", "--format=json", URI).get(0).getAsJsonObject();
             assertThat(free.get("holder").isJsonNull()).isTrue();
         }
+    }
+
+    @Test
+    void aHolderShowsWhenItAskedAfterTheReleasedFields() throws Exception {
+        String uri = URI + "-asked";
+        try (LockClient client = LockProviders.open(uri + "?label=web.1");
+                Lease held = client.acquire(LockRequest.of("a"))) {
+            Instant asked = askedAt(client, "a");
+            assertThat(output("list", uri).lines())
+                    .containsSequence("label:   web.1", "asked:   " + asked, "waiters: none");
+            assertThat(output("list", "--format=json", uri).strip().replaceFirst("Millis\": \\d+", "Millis\": 1"))
+                    .isEqualTo("""
+                            {"locks": [{"name": "a", "holder": {"id": "%s", "label": "web.1", "token": %d, "remainingMillis": 1, \
+                            "shared": false, "askedAt": "%s"}, "waiters": [], "readers": []}], "lastRuns": []}""".formatted(held.id(), held.token(), asked));
+        }
+    }
+
+    @Test
+    void theNewestMarkOfEachJobIsItsLastRun() throws Exception {
+        String uri = URI + "-marks";
+        String newest = "poll#tick-3f9a0c41d2e7-5";
+        assertThat(Mark.name("poll", "3f9a0c41d2e7ffff", 5)).isEqualTo(newest);
+        try (LockClient client = LockProviders.open(uri + "?label=old");
+                Lease first = client.acquire(LockRequest.of("poll#tick-3f9a0c41d2e7-126"));
+                Lease second = client.acquire(LockRequest.of("poll#tick-3f9a0c41d2e7-9"));
+                Lease otherJob = client.acquire(LockRequest.of("poll#tick-000000000000-1"));
+                Lease otherLock = client.acquire(LockRequest.of("poll2#tick-3f9a0c41d2e7-1"))) {
+            Instant earlier = askedAt(client, second.name());
+            Wait.until("the clock has advanced", () -> Instant.now().isAfter(earlier.plusMillis(1)));
+            try (Lease last = client.acquire(LockRequest.of(newest).label("web.2"))) {
+                Instant asked = askedAt(client, newest);
+                String line = "last run: poll by web.2 at " + asked + ", mark " + newest;
+                assertThat(output("list", uri).lines())
+                        .hasSize(4)
+                        .contains("no lock is held in namespace holdfast", line);
+                assertThat(output("list", "--name=poll", uri))
+                        .contains("holder:  nobody", line, otherJob.name())
+                        .doesNotContain(otherLock.name(), first.name(), second.name());
+                assertThat(output("list", "--name", newest, uri)).contains("holder:  " + last.id());
+                assertThat(locks("list", "--format=json", uri)).isEmpty();
+                assertThat(output("list", "--format=json", uri))
+                        .contains("{\"lock\": \"poll\", \"label\": \"web.2\", \"askedAt\": \"" + asked
+                                + "\", \"mark\": \"" + newest + "\"}");
+            }
+        }
+    }
+
+    private static Instant askedAt(LockClient client, String name) throws InterruptedException {
+        return client.inspect(name)
+                .orElseThrow()
+                .holder()
+                .orElseThrow()
+                .askedAt()
+                .orElseThrow();
     }
 
     @Test

@@ -1,6 +1,7 @@
 package dev.holdfast.lock.internal.hooks;
 
 import dev.holdfast.lock.LockRequest;
+import java.util.regex.Pattern;
 
 /**
  * The {@linkplain LockRequest#owner owner} of a lock that guards no work, and only records for its
@@ -12,12 +13,20 @@ import dev.holdfast.lock.LockRequest;
  * the backend allows, without a warning. This class is thread-safe.
  */
 public final class Mark {
+    /** Matches the results of {@link #name}. All marks of one job have the same group {@code job}. */
+    static final Pattern NAME = Pattern.compile("(?s)(?<job>(?<lock>.*)#tick-[0-9a-f]{12})-\\d+");
+
     private final String lockName;
     private volatile boolean kept;
 
     /** Creates the owner of one mark for work under the named lock. */
     public Mark(String lockName) {
         this.lockName = lockName;
+    }
+
+    /** Returns the name of a mark, given the job's hexadecimal hash. Servers store the names, so their form is fixed. */
+    public static String name(String lock, String jobHash, long slot) {
+        return lock + "#tick-" + jobHash.substring(0, 12) + "-" + slot;
     }
 
     /** Returns the name of the work's own lock. */

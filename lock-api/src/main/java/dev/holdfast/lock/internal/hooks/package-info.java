@@ -1,6 +1,7 @@
 /**
  * Hooks for Holdfast's own modules, which can change with any build. The Spring Boot starter uses {@link HoldKeeper},
- * {@link ThreadOwner} and {@link Mark}. The TCK uses {@link LeaseSource} and {@link Leases}.
+ * {@link ThreadOwner} and {@link Mark}. The TCK uses {@link LeaseSource} and {@link Leases}. The command line and the starter
+ * show an {@link Overview}, and the adapter for Spring Integration uses {@link ViewLease}.
  */
 @NullMarked
 package dev.holdfast.lock.internal.hooks;

@@ -161,7 +161,7 @@ public final class HoldfastRules {
                 .because("a lock library must not add dependencies to an application");
     }
 
-    /** Forbids dependencies on lock-api's internal packages from other modules, except two for the TCK and the starter. */
+    /** Forbids dependencies on lock-api's internal packages from other modules, except two for the TCK, CLI and Spring. */
     public static ArchRule internalsAreUnreachable() {
         String[] own = {API, API + ".spi..", API + ".memory", API + ".internal.."};
         ArchRule unexported = noClasses()
@@ -174,7 +174,7 @@ public final class HoldfastRules {
                 .that()
                 .resideOutsideOfPackages(own)
                 .and()
-                .resideOutsideOfPackages(API + ".tck..", "dev.holdfast.spring..")
+                .resideOutsideOfPackages(API + ".tck..", API + ".cli", "dev.holdfast.spring..")
                 .should()
                 .dependOnClassesThat(resideInAPackage(API + ".internal.."))
                 .allowEmptyShould(true);

@@ -1,0 +1,128 @@
+package dev.holdfast.lock.internal.hooks;
+
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockException;
+import dev.holdfast.lock.LockStatus;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
+import java.util.regex.Matcher;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The locks and jobs that {@code holdfast list} and the Actuator endpoint show.
+ *
+ * @param lastRuns the newest {@link Mark} of each job, or empty if the marks could not be listed
+ */
+public record Overview(List<Listing> locks, Optional<List<Run>> lastRuns) {
+    /** A run of a job under the named lock. The holder of its mark is the instance that took the tick. */
+    public record Run(String lock, String mark, LockStatus.Holder holder) {}
+
+    /** Before format 8, a mark has no time. A later one then expires later or, without an expiry, has a higher token. */
+    private static final Comparator<LockStatus.Holder> OLDEST_FIRST = Comparator.comparing(
+                    (LockStatus.Holder holder) -> holder.askedAt().orElse(Instant.MIN))
+            .thenComparing(holder -> holder.remaining().orElse(Duration.ZERO))
+            .thenComparingLong(holder -> holder.token().orElse(0));
+
+    /** Lists all held locks, with marks as last runs only. Returns empty if the backend cannot list its locks. */
+    public static Optional<Overview> ofAll(LockClient client) throws InterruptedException {
+        Optional<List<LockStatus>> held = client.heldLocks();
+        List<Listing> locks = new ArrayList<>();
+        for (LockStatus status : held.orElse(List.of())) {
+            if (!Mark.NAME.matcher(status.name()).matches()) {
+                locks.add(Listing.of(client, status));
+            }
+        }
+        return held.map(all -> new Overview(locks, Optional.of(newestMarks(all))));
+    }
+
+    /**
+     * Inspects one lock or semaphore, and finds the last runs of its jobs. Returns empty if the backend cannot inspect.
+     *
+     * @param parts the locks to show: the name itself, or those of the semaphore
+     */
+    public static Optional<Overview> of(LockClient client, String name, List<String> parts)
+            throws InterruptedException {
+        List<Listing> locks = new ArrayList<>();
+        for (String part : parts) {
+            Listing.inspect(client, part).ifPresent(locks::add);
+        }
+        return locks.isEmpty() ? Optional.empty() : Optional.of(new Overview(locks, lastRunsOf(client, name)));
+    }
+
+    private static Optional<List<Run>> lastRunsOf(LockClient client, String name) throws InterruptedException {
+        try {
+            return client.heldLocks()
+                    .map(all -> newestMarks(all).stream()
+                            .filter(run -> run.lock().equals(name))
+                            .toList());
+        } catch (LockException e) {
+            // A user who may not list, or whose listing times out, must still see the holder.
+            return Optional.empty();
+        }
+    }
+
+    private static List<Run> newestMarks(List<LockStatus> held) {
+        BinaryOperator<Run> newer = BinaryOperator.maxBy(Comparator.comparing(Run::holder, OLDEST_FIRST));
+        Map<String, Run> byJob = new TreeMap<>();
+        for (LockStatus status : held) {
+            Matcher mark = Mark.NAME.matcher(status.name());
+            if (mark.matches()) {
+                status.holder()
+                        .ifPresent(holder -> byJob.merge(
+                                mark.group("job"), new Run(mark.group("lock"), status.name(), holder), newer));
+            }
+        }
+        return List.copyOf(byJob.values());
+    }
+
+    /** Returns the documented JSON as maps, lists, strings, numbers and booleans. An unknown value is null. */
+    public Map<String, @Nullable Object> toMap() {
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
+        map.put("locks", locks.stream().map(Overview::toMap).toList());
+        map.put(
+                "lastRuns",
+                lastRuns.map(all -> all.stream().map(Overview::toMap).toList()).orElse(null));
+        return map;
+    }
+
+    private static Map<String, @Nullable Object> toMap(Listing lock) {
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
+        map.put("name", lock.status().name());
+        map.put("holder", lock.status().holder().map(Overview::toMap).orElse(null));
+        map.put("waiters", lock.status().waiters().orElse(null));
+        map.put(
+                "readers",
+                lock.readers()
+                        .map(all -> all.stream().map(Overview::toMap).toList())
+                        .orElse(null));
+        return map;
+    }
+
+    private static Map<String, @Nullable Object> toMap(LockStatus.Holder holder) {
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
+        map.put("id", holder.id());
+        map.put("label", holder.label().orElse(null));
+        map.put("token", holder.token().isPresent() ? holder.token().getAsLong() : null);
+        map.put("remainingMillis", holder.remaining().map(Duration::toMillis).orElse(null));
+        map.put("shared", holder.isShared());
+        map.put("askedAt", holder.askedAt().map(Instant::toString).orElse(null));
+        return map;
+    }
+
+    private static Map<String, @Nullable Object> toMap(Run run) {
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
+        map.put("lock", run.lock());
+        map.put("label", run.holder().label().orElse(null));
+        map.put("askedAt", run.holder().askedAt().map(Instant::toString).orElse(null));
+        map.put("mark", run.mark());
+        return map;
+    }
+}
