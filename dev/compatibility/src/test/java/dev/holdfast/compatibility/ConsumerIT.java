@@ -247,10 +247,15 @@ class ConsumerIT {
                 properties.add("--spring.data.redis.host=" + cache.getHostString());
                 properties.add("--spring.data.redis.port=" + cache.getPort());
             }
-            try (SampleInstance a = new SampleInstance(sample, properties);
+            List<String> exposing = new ArrayList<>(properties);
+            exposing.add("--management.endpoints.web.exposure.include=health,locks");
+            try (SampleInstance a = new SampleInstance(sample, exposing);
                     SampleInstance b = new SampleInstance(sample, properties)) {
                 a.awaitStart();
                 b.awaitStart();
+                assertThat(a.get("/actuator/locks")).contains(mysql ? "cannot list its locks" : "\"lastRuns\":[");
+                assertThat(a.get("/actuator/locks/a/b")).contains("{\"name\":\"a/b\",\"holder\":null,");
+                assertThat(b.get("/actuator/locks")).contains("\"status\":404");
                 assertThat(a.get("/actuator/health")).containsPattern("\"holdfast\":\\{[^}]*\"status\":\"UP\"");
                 try (LockClient operator = LockProviders.open((redis == null ? servers : redis).uri())) {
                     sellConcurrently(a, b);
