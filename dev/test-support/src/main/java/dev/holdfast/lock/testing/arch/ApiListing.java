@@ -62,7 +62,7 @@ public final class ApiListing {
                         .filter(type -> type.getModifiers().contains(JavaModifier.PUBLIC)
                                 || type.getModifiers().contains(JavaModifier.PROTECTED))
                         .map(JavaClass::getName)
-                        .filter(name -> !name.equals("module-info"))
+                        .filter(name -> !name.equals("module-info") && !name.contains(".internal."))
                         .sorted()
                         .toList();
         StringBuilder out = new StringBuilder();
@@ -90,9 +90,7 @@ public final class ApiListing {
                 return false;
             }
         }
-        return !type.isSynthetic()
-                && !(type.getPackageName() + ".").contains(".internal.")
-                && !type.getSimpleName().equals("package-info");
+        return !type.isSynthetic() && !type.getSimpleName().equals("package-info");
     }
 
     private static boolean isVisible(int modifiers) {
