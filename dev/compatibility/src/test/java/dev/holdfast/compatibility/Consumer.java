@@ -39,12 +39,17 @@ record Consumer(Path directory) {
 
     /** Runs a class of this module with the application's libraries. Returns its output if it fails, or else "". */
     String failureOf(Class<?> main, String... arguments) throws Exception {
-        Path classes =
-                Path.of(main.getProtectionDomain().getCodeSource().getLocation().toURI());
-        try (Run run = start(classes, main.getName(), List.of(arguments))) {
+        try (Run run = start(main, List.of(arguments))) {
             boolean ended = run.process.waitFor(3, TimeUnit.MINUTES);
             return ended && run.process.exitValue() == 0 ? "" : directory.getFileName() + ": " + run.output();
         }
+    }
+
+    /** Starts a class of this module with the application's libraries. */
+    Run start(Class<?> main, List<String> arguments) throws Exception {
+        Path classes =
+                Path.of(main.getProtectionDomain().getCodeSource().getLocation().toURI());
+        return start(classes, main.getName(), arguments);
     }
 
     /** Starts a class of the application itself. */

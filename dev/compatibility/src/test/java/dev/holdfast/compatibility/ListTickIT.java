@@ -77,7 +77,7 @@ class ListTickIT {
         }
     }
 
-    private static String list(String... arguments) throws Exception {
+    static String list(String... arguments) throws Exception {
         Process process = Jvm.java()
                 .main(Holdfast.class, "list")
                 .with(arguments)

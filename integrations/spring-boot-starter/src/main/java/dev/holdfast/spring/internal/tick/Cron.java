@@ -1,6 +1,7 @@
 package dev.holdfast.spring.internal.tick;
 
 import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.internal.hooks.Mark;
 import dev.holdfast.lock.spi.support.NameHashing;
 import java.time.Duration;
 import java.time.Instant;
@@ -53,7 +54,7 @@ public final class Cron {
     String markName(Instant tick, List<String> locks) {
         String prefix = locks.get(0).length() <= MAX_PREFIX_CHARS ? locks.get(0) : "";
         String hash = NameHashing.sha256Hex(id + "\n" + String.join("\n", locks));
-        return prefix + "#tick-" + hash.substring(0, 12) + "-" + (slot(tick) + SLOTS * collisions(tick));
+        return Mark.name(prefix, hash, slot(tick) + SLOTS * collisions(tick));
     }
 
     /** Returns how long a mark must last from now. A call counts as the latest tick, so the next tick ends that need. */
