@@ -90,7 +90,10 @@ final class Mappings {
 
     @Entity(name = "label")
     @SoftDelete
-    static class Label extends Base {}
+    static class Label extends Base {
+        @ElementCollection
+        Set<String> shades = new HashSet<>(Set.of("pale"));
+    }
 
     @Entity(name = "country")
     static class Country extends Base {

@@ -38,7 +38,9 @@ import dev.holdfast.spring.transactions.Mappings.Region;
 import dev.holdfast.spring.transactions.Mappings.Remark;
 import dev.holdfast.spring.transactions.Mappings.Sheet;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.hibernate.Hibernate;
@@ -48,6 +50,7 @@ import org.hibernate.Version;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.util.ReflectionUtils;
@@ -366,6 +369,51 @@ abstract class MappingsContract extends EntityFixture {
         assertGone(stored);
     }
 
+    @Test
+    void anArgumentCanBeFoundAndEmptiedAfterTheFlushThatHidesIt() throws Exception {
+        Keyword stored = stored(new Keyword());
+        request(() -> {
+            Keyword argument = load(stored);
+            locked(() -> {
+                argument.deleted = true;
+                jpa.flush();
+                load(stored).synonyms.clear();
+            });
+        });
+        assertGone(stored);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void refusesToRewriteAStaleCollectionOfAnArgumentThatItHides(boolean wasEmpty) throws Exception {
+        Keyword stored = new Keyword();
+        if (wasEmpty) {
+            stored.synonyms.clear();
+        }
+        save(stored);
+        request(() -> {
+            Keyword argument = load(stored);
+            rivalRuns("INSERT INTO keyword_synonyms (keyword_id, synonyms) VALUES (?, 'theirs')", stored.id);
+            assertRefused(
+                    Keyword.class,
+                    "synonyms",
+                    () -> locked(() -> {
+                        argument.deleted = true;
+                        argument.synonyms = new HashSet<>(Set.of("mine"));
+                    }));
+        });
+    }
+
+    @Test
+    void refusesASoftDeleteOfAnArgumentWithAStaleCollection() throws Exception {
+        Label stored = stored(new Label());
+        request(() -> {
+            Label argument = load(stored);
+            Work.elsewhere(() -> locked(() -> load(stored).shades.add("theirs")));
+            assertRefused(Label.class, "shades", () -> locked(() -> jpa.remove(argument)));
+        });
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"UPDATE keyword SET deleted = true WHERE id = ?", "DELETE FROM keyword WHERE id = ?"})
     void refusesToRewriteACollectionWhoseOwnerARivalHasDeleted(String sql) throws Exception {
@@ -392,16 +440,19 @@ abstract class MappingsContract extends EntityFixture {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void childrenCanBeMovedByTheirOwningSide(boolean deletesParent) throws Exception {
+    @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+    void childrenCanBeMovedByTheirOwningSide(boolean inEarlierTransaction, boolean deletesParent) throws Exception {
         Folder from = folder();
         Folder to = stored(new Folder());
-        caller(() -> {
-            Folder old = load(from);
-            old.sheets.get(0).folder = load(to);
-            old.bookmarks.get(0).folder = null;
-            old.cover.folder = load(to);
-            jpa.flush();
+        Around session = inEarlierTransaction ? this::request : this::caller;
+        session.run(() -> {
+            caller(() -> {
+                Folder old = load(from);
+                old.sheets.get(0).folder = load(to);
+                old.bookmarks.get(0).folder = null;
+                old.cover.folder = load(to);
+                jpa.flush();
+            });
             locked(deletesParent ? () -> jpa.remove(load(from)) : () -> load(from).note = "mine");
         });
         assertThat(count("sheet WHERE folder_id = " + to.id)).isOne();
@@ -428,6 +479,27 @@ abstract class MappingsContract extends EntityFixture {
                     () -> locked(() -> {
                         jpa.refresh(sheet);
                         load(from);
+                    }));
+        });
+    }
+
+    @Test
+    void theSessionsOtherUpdatesOfAChildHideNoRivalsMove() throws Exception {
+        Folder from = folder();
+        Folder other = stored(new Folder());
+        request(() -> {
+            Sheet sheet = load(from).sheets.get(0);
+            caller(() -> sheet.folder = load(other));
+            caller(() -> sheet.folder = load(from));
+            rivalRuns("UPDATE sheet SET folder_id = ? WHERE id = ?", other.id, sheet.id);
+            assertRefused(
+                    Folder.class,
+                    "sheets",
+                    () -> caller(() -> {
+                        jpa.refresh(sheet);
+                        sheet.note = "mine";
+                        jpa.flush();
+                        locked(() -> load(from));
                     }));
         });
     }

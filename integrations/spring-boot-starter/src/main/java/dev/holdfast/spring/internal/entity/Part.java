@@ -124,21 +124,20 @@ record Part(String path, Type type, @Nullable Object loaded) {
         return entry != null && entry.getLockMode() == LockMode.WRITE && isHidden(entry.getId(), session);
     }
 
-    /** Returns whether this part is a child that the current transaction has moved away from the parent with that ID. */
-    @SuppressWarnings("ReferenceEquality")
+    /** Returns whether this part is a child that the session itself has moved away from the parent with that ID. */
     boolean hasLeft(Object parentId, @Nullable String mappedBy, SessionImplementor session) {
         Object child = entity();
         AttributeMapping reference = mappedBy == null ? null : target(session).findAttributeMapping(mappedBy);
         if (child == null || reference == null) {
             return false;
         }
-        // The attribute can be the parent or its ID.
-        Object parent = reference.getValue(child);
         EntityEntry entry = session.getPersistenceContextInternal().getEntry(child);
-        if (entry != null && entry.getLockMode() != LockMode.WRITE && entry.getLoadedValue(mappedBy) == parent) {
+        if (entry != null && !OwnChanges.include(child, entry, reference)) {
             // The child may have been loaded or refreshed after a rival's move.
             return false;
         }
+        // The attribute can be the parent or its ID.
+        Object parent = reference.getValue(child);
         return parent == null
                 || !(parentId.equals(parent) || parentId.equals(session.getContextEntityIdentifier(parent)));
     }

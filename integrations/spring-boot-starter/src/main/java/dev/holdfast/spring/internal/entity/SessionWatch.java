@@ -126,37 +126,45 @@ final class SessionWatch {
 
     /** Checks the entity before an update to this state. */
     void updating(Object entity, Object[] state) {
-        if (!deletesChecked.contains(entity)) {
-            writing(entity, state);
+        Lock lock = lockNewerThan(entity);
+        if (lock == null || deletesChecked.contains(entity)) {
+            return;
+        }
+        // The update can be a soft delete, after which no query finds the entity's collections.
+        if (isRestricted(entity) && StoredRow.forFind(session, entity).change() == null) {
+            currentUnder.put(entity, lockCount);
+            conflicts.writing(use(entity, lock, null));
+        } else {
+            writing(entity, lock, state);
         }
     }
 
     /** Checks the entity when a flush is planned. Each query can plan one, so the entity is compared only once. */
     void deleting(Object entity) {
-        if (!deletesChecked.contains(entity) && writing(entity, null)) {
+        Lock lock = lockNewerThan(entity);
+        if (lock != null && !deletesChecked.contains(entity)) {
+            writing(entity, lock, null);
             deletesChecked.add(entity);
         }
     }
 
-    /** Returns whether the entity needed a comparison. */
-    private boolean writing(Object entity, Object @Nullable [] state) {
-        Lock lock = newestLock();
-        if (lock == null || !isOlder(entity, lock)) {
-            return false;
-        }
-        conflicts.writing(
-                use(entity, lock, StoredRow.forWrite(session, entity, state).change()));
-        return true;
+    private void writing(Object entity, Lock lock, Object @Nullable [] state) {
+        String change = StoredRow.forWrite(session, entity, state).change();
+        conflicts.writing(use(entity, lock, change));
     }
 
-    void writingElements(@Nullable Object owner, PersistentCollection<?> collection) {
-        Lock lock = newestLock();
-        if (owner != null && lock != null && isOlder(owner, lock)) {
-            StoredElements elements = StoredElements.of(session, collection);
-            if (elements != null && elements.haveOwnTable()) {
-                conflicts.writing(use(owner, lock, elements.differ() ? elements.attribute() : null));
-            }
+    /** Checks a collection before it is written. That of a hidden owner cannot be compared, and so counts as changed. */
+    void writingElements(Object owner, PersistentCollection<?> collection) {
+        Lock lock = lockNewerThan(owner);
+        StoredElements elements = lock == null ? null : StoredElements.of(session, collection);
+        if (lock != null && elements != null && elements.haveOwnTable()) {
+            boolean changed = elements.differ() || (isRestricted(owner) && elements.lackVisibleOwner());
+            conflicts.writing(use(owner, lock, changed ? elements.attribute() : null));
         }
+    }
+
+    private boolean isRestricted(Object entity) {
+        return context.getEntry(entity).getPersister().hasWhereRestrictions();
     }
 
     private Use use(Object entity, Lock lock, @Nullable String change) {
@@ -173,6 +181,12 @@ final class SessionWatch {
         }
         EntityEntry entry = context.getEntry(entity);
         return entry != null && entry.isExistsInDatabase();
+    }
+
+    /** Returns the newest held lock, or null if there is none or the entity's row was read under it. */
+    private @Nullable Lock lockNewerThan(Object entity) {
+        Lock lock = newestLock();
+        return lock != null && isOlder(entity, lock) ? lock : null;
     }
 
     private @Nullable Lock newestLock() {

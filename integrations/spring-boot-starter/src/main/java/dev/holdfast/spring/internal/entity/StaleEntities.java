@@ -114,8 +114,9 @@ public final class StaleEntities {
 
     /** In Hibernate 7, the event of a stateless session throws when it is asked for its session. */
     private static void beforeCollectionWrite(AbstractCollectionEvent event) {
-        if (event.getCollection() instanceof AbstractPersistentCollection<?> collection) {
-            tell(collection.getSession(), watch -> watch.writingElements(event.getAffectedOwnerOrNull(), collection));
+        Object owner = event.getAffectedOwnerOrNull();
+        if (owner != null && event.getCollection() instanceof AbstractPersistentCollection<?> collection) {
+            tell(collection.getSession(), watch -> watch.writingElements(owner, collection));
         }
     }
 

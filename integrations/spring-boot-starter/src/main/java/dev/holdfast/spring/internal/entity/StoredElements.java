@@ -80,9 +80,6 @@ final class StoredElements {
         // Hibernate joins soft-deletable entities by an outer join.
         rows.removeIf(row -> elementType.isEntityType() && row[0] == null);
         List<List<Part>> elements = new ArrayList<>(elements(collection.getStoredSnapshot()));
-        if (rows.isEmpty() && !elements.isEmpty() && isOwnerHidden()) {
-            return false;
-        }
         if (!ordered) {
             // If both sides have the same order, each search ends at the first row.
             rows.sort(Comparator.comparingInt(row -> Objects.hashCode(row[0])));
@@ -100,10 +97,8 @@ final class StoredElements {
         return hasUnknown(rows);
     }
 
-    /** A query finds no elements of an owner that a restriction hides, as after the session's own soft delete. */
-    private boolean isOwnerHidden() {
-        return RowQuery.isHidden(session, ownerType(), ownerId)
-                && StoredRow.forWrite(session, collection.getOwner(), null).change() == null;
+    boolean lackVisibleOwner() {
+        return query.rows().isEmpty() && RowQuery.isHidden(session, ownerType(), ownerId);
     }
 
     /** An application often deletes, moves or hides a child without changing the parent's collection. */
