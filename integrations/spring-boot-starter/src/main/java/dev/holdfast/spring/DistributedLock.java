@@ -49,13 +49,13 @@ import java.lang.annotation.Target;
  *
  * <p><b>Stale entities.</b> Under the lock, a find, repository query or flush throws, and the transaction rolls back, if
  * it uses a Hibernate entity whose row has changed since it was loaded before the lock. Changes by a trigger or the
- * application's own SQL count too, and so does a child that an earlier transaction of the session has moved by its owning
- * side. The check does not compare formulas, read-only columns, large objects, {@code @Any} associations and arrays. It
- * misses a change that looks like a column's rounding or padding, a new child that the session has already loaded, and a
- * change to the collections of an entity that the session soft-deletes.
+ * application's own SQL count too. So can the session's own soft delete before the lock, and its removal of a
+ * many-to-many link from only the owning side. The check does not compare formulas, read-only columns, large objects,
+ * {@code @Any} associations and arrays. It misses a change that looks like a column's rounding or padding, and a new
+ * child that the session has already loaded.
  *
- * <p>Finds under the lock bypass the second-level cache, and so do queries in Spring's transactions. A stateless session
- * and {@code multiLoad} can still read that cache.
+ * <p>Finds and queries under the lock bypass the second-level cache. A stateless session and {@code multiLoad} can still
+ * read it, and so can a query outside a transaction if the application sets {@code hibernate.cache.query_cache_factory}.
  *
  * <p><b>Transactions.</b> The lock is acquired before the method's transaction begins. It is released when the method
  * has returned, the transactions that it ran in have completed, and any returned {@code CompletionStage} has completed.

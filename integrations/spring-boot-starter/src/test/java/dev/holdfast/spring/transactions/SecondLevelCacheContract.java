@@ -137,6 +137,17 @@ abstract class SecondLevelCacheContract extends EntityFixture {
     }
 
     @Test
+    void aCacheableQueryOutsideATransactionSeesThePreviousHoldersCommit() throws Exception {
+        rivalTakesOne();
+        app.run(() -> {
+            Cached.Shelf shelf = queried();
+            shelf.stock--;
+            app.calls.write(() -> jpa.merge(shelf));
+        });
+        assertThat(count("shelf WHERE stock = 8 AND id = " + id)).isOne();
+    }
+
+    @Test
     void aReadWithoutAWritingTransactionBypassesTheCacheToo() throws Exception {
         rivalTakesOne();
         Work read = () -> assertThat(shelf().stock).isEqualTo(9);
@@ -165,17 +176,6 @@ abstract class SecondLevelCacheContract extends EntityFixture {
                 assertThat(queries).hasValue(0);
             });
         }
-    }
-
-    @Test
-    void aQueryOutsideATransactionMissesTheCacheAtMostOnceAfterTheLock() throws Exception {
-        request(() -> {
-            locked(this::item);
-            queried();
-            queries.set(0);
-            queried();
-            assertThat(queries).hasValue(0);
-        });
     }
 
     @Test

@@ -90,7 +90,7 @@ public final class CacheBypass implements Integrator {
         }
     }
 
-    private static boolean isUnderLock() {
+    static boolean isUnderLock() {
         Deque<BooleanSupplier> locks = LOCKS.get();
         while (locks != null && !locks.isEmpty()) {
             if (locks.getFirst().getAsBoolean()) {
@@ -137,12 +137,6 @@ public final class CacheBypass implements Integrator {
         private void set(Object property, CacheMode mode) {
             session.setProperty(RETRIEVE_MODE, property);
             session.setCacheMode(mode);
-        }
-
-        /** A query outside a transaction fires no event, so one that has missed the cache ends the bypass. */
-        @Override
-        public void jdbcExecuteStatementEnd() {
-            adjust(session);
         }
 
         @Override

@@ -9,9 +9,11 @@
  *   <li>{@code StaleEntities} and {@code RepositoryResults} learn from Hibernate and Spring Data what a session uses.
  *   <li>{@code SessionWatch} knows which entities are older than a lock.
  *   <li>{@code StoredRow} and {@code StoredElements} compare an entity with the database, one {@code Part} at a time.
+ *   <li>{@code OwnChanges} tells the session's own move of a child from another holder's.
  *   <li>{@code RowQuery} reads those parts, for many entities at once.
  *   <li>{@code Conflicts} fails the transaction, or warns that contention would.
- *   <li>{@code CacheBypass} and {@code CacheEviction} keep the second-level cache from supplying stale entities.
+ *   <li>{@code CacheBypass}, {@code QueryCacheBypass} and {@code CacheEviction} keep the second-level cache from
+ *       supplying stale entities.
  * </ul>
  *
  * <p>These classes are loaded only if Hibernate is present. They must also link against Hibernate 6.4.
