@@ -10,6 +10,8 @@ import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.internal.hooks.Listing;
+import dev.holdfast.lock.internal.hooks.Overview;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -156,9 +158,10 @@ class SharedLocksTest {
     void theReadersOfAHashedNameAreNotCounted() throws Exception {
         Listing lock = Listing.of(
                 client, new LockStatus("sha256:00", client.inspect("x").flatMap(LockStatus::holder), Optional.empty()));
-        assertThat(String.join("\n", lock.lines())).containsSubsequence("1 or more readers", "reader:  " + first.id());
-        assertThat(firstLock(StatusJson.of(List.of(lock))).get("readers").isJsonNull())
-                .isTrue();
+        assertThat(String.join("\n", ListingFormat.lines(lock)))
+                .containsSubsequence("1 or more readers", "reader:  " + first.id());
+        String json = ListingFormat.json(new Overview(List.of(lock), Optional.empty()).toMap());
+        assertThat(firstLock(json).get("readers").isJsonNull()).isTrue();
     }
 
     @Test

@@ -19,7 +19,7 @@ public record Listing(LockStatus status, Optional<List<LockStatus.Holder>> reade
     }
 
     /** Asks the servers for the readers, if the status shows one. */
-    static Listing of(LockClient locks, LockStatus status) throws InterruptedException {
+    public static Listing of(LockClient locks, LockStatus status) throws InterruptedException {
         if (status.holder().filter(LockStatus.Holder::isShared).isEmpty()) {
             return new Listing(status, Optional.of(List.of()));
         }
