@@ -97,7 +97,7 @@ final class LockView implements Lock, ViewLease {
     }
 
     @Override
-    public @Nullable Lease leaseOfCurrentThread() {
+    public @Nullable Lease lease() {
         return engine.viewLease(request.name());
     }
 

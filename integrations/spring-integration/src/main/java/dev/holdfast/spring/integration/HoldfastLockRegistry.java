@@ -43,17 +43,18 @@ public final class HoldfastLockRegistry implements LockRegistry<Lock>, Renewable
     }
 
     /**
-     * Checks that the current thread still holds the lock. Sends no request, because the client renews the lease in the
-     * background, and notices a revocation at its next renewal. Extends neither a fixed lease nor {@code maxHold}.
+     * Checks that a thread of this client still holds the lock, so a heartbeat can run on another. Sends no request,
+     * because the client renews the lease in the background, and notices a revocation at its next renewal. Extends
+     * neither a fixed lease nor {@code maxHold}.
      *
-     * @throws IllegalStateException if the current thread does not hold the lock, or if the lock is lost
+     * @throws IllegalStateException if no thread holds the lock, or if the lock is lost
      */
     @Override
     public void renewLock(Object key) {
         Lock lock = obtain(key);
-        Lease lease = ((ViewLease) lock).leaseOfCurrentThread();
+        Lease lease = ((ViewLease) lock).lease();
         if (lease == null) {
-            throw new IllegalStateException("Cannot renew " + lock + ", because the current thread does not hold it");
+            throw new IllegalStateException("Cannot renew " + lock + ", because this client does not hold it");
         }
         try {
             lease.ensureHeld();

@@ -29,12 +29,11 @@ class RenewLockTest {
     }
 
     @Test
-    void onlyTheHoldingThreadCanRenew() throws Exception {
+    void anyThreadCanRenewUntilTheUnlock() throws Exception {
         assertThat(lock.tryLock()).isTrue();
         registry.renewLock("master");
         registry.renewLock("master", Duration.ofMinutes(1));
-        assertThatThrownBy(CompletableFuture.runAsync(() -> registry.renewLock("master"))::join)
-                .hasCauseInstanceOf(IllegalStateException.class);
+        CompletableFuture.runAsync(() -> registry.renewLock("master")).join();
         lock.unlock();
 
         assertThatIllegalStateException()

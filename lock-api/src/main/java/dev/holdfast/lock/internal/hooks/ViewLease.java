@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Implemented by the results of {@link LockClient#asLock}. */
 public interface ViewLease {
-    /** Returns the lease of the current thread, even if it is lost, or null unless the thread has locked a view of this lock. */
+    /** Returns the lease of the thread that has locked a view of this lock, even if it is lost, or null if none has. */
     @Nullable
-    Lease leaseOfCurrentThread();
+    Lease lease();
 }

@@ -101,9 +101,9 @@ public final class ViewHolds implements MaintenanceLoop.Job {
         return true;
     }
 
-    /** Returns the lease on which the current thread's holds rest, or null if it has none. */
-    public @Nullable Lease leaseOfCurrentThread(String name) {
-        Holder holder = find(name, other -> other.thread == Thread.currentThread());
+    /** Returns the lease of a thread that holds a view of the lock, or null if none does. */
+    public @Nullable Lease lease(String name) {
+        Holder holder = find(name, any -> true);
         return holder == null ? null : holder.lease;
     }
 
