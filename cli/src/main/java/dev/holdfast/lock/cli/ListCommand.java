@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
             "Each holder is shown by the ID that 'holdfast release --holder' takes: its owner ID (Lease.id(),"
                     + " HOLDFAST_LEASE) or, for a named lock on MySQL, its connection. Its label follows, which for a named"
                     + " lock is the client's address, and the time at which it asked for the lock.",
-            "For each cron job of the Spring Boot starter, shows the last run, if the backend can list its locks.",
+            "Without --name, also shows the last run of each cron job of the Spring Boot starter.",
             "Example: holdfast list --name nightly redis://host"
         })
 final class ListCommand implements Callable<Integer> {
@@ -65,7 +65,7 @@ final class ListCommand implements Callable<Integer> {
         List<String> names = names();
         String resolved = UriArgument.resolve(uri);
         try (LockClient locks = UriArgument.openToInspect(resolved)) {
-            Optional<Overview> found = name == null ? Overview.ofAll(locks) : Overview.of(locks, name, names);
+            Optional<Overview> found = name == null ? Overview.ofAll(locks) : Overview.of(locks, names);
             if (found.isPresent()) {
                 print(found.get(), namespaceOf(resolved));
             } else {

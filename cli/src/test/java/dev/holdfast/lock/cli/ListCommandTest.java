@@ -86,14 +86,28 @@ class ListCommandTest {
                 assertThat(output("list", uri).lines())
                         .hasSize(4)
                         .contains("no lock is held in namespace holdfast", line);
-                assertThat(output("list", "--name=poll", uri))
-                        .contains("holder:  nobody", line, otherJob.name())
-                        .doesNotContain(otherLock.name(), first.name(), second.name());
+                assertThat(output("list", uri))
+                        .contains(otherJob.name(), otherLock.name())
+                        .doesNotContain(first.name(), second.name());
                 assertThat(output("list", "--name", newest, uri)).contains("holder:  " + last.id());
                 assertThat(locks("list", "--format=json", uri)).isEmpty();
                 assertThat(output("list", "--format=json", uri))
                         .contains("{\"lock\": \"poll\", \"label\": \"web.2\", \"askedAt\": \"" + asked
                                 + "\", \"mark\": \"" + newest + "\"}");
+            }
+        }
+    }
+
+    @Test
+    void aMarkWhoseCallStillWaitsForTheLockIsNoRun() throws Exception {
+        String uri = URI + "-waiting";
+        try (LockClient client = LockProviders.open(uri);
+                Lease running = client.acquire(LockRequest.of("job#tick-3f9a0c41d2e7-1"));
+                Lease held = client.acquire(LockRequest.of("job"))) {
+            Instant earlier = askedAt(client, held.name());
+            Wait.until("the clock has advanced", () -> Instant.now().isAfter(earlier.plusMillis(1)));
+            try (Lease waiting = client.acquire(LockRequest.of("job#tick-3f9a0c41d2e7-2"))) {
+                assertThat(output("list", uri)).contains(running.name()).doesNotContain(waiting.name());
             }
         }
     }

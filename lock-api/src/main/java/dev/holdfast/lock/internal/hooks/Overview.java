@@ -1,12 +1,12 @@
 package dev.holdfast.lock.internal.hooks;
 
 import dev.holdfast.lock.LockClient;
-import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockStatus;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The locks and jobs that {@code holdfast list} and the Actuator endpoint show.
  *
- * @param lastRuns the newest {@link Mark} of each job, or empty if the marks could not be listed
+ * @param lastRuns the newest {@link Mark} of each job, or empty if the namespace was not listed
  */
 public record Overview(List<Listing> locks, Optional<List<Run>> lastRuns) {
     /** A run of a job under the named lock. The holder of its mark is the instance that took the tick. */
@@ -43,41 +43,32 @@ public record Overview(List<Listing> locks, Optional<List<Run>> lastRuns) {
         return held.map(all -> new Overview(locks, Optional.of(newestMarks(all))));
     }
 
-    /**
-     * Inspects one lock or semaphore, and finds the last runs of its jobs. Returns empty if the backend cannot inspect.
-     *
-     * @param parts the locks to show: the name itself, or those of the semaphore
-     */
-    public static Optional<Overview> of(LockClient client, String name, List<String> parts)
-            throws InterruptedException {
+    /** Inspects these locks, without the cost of listing the namespace. Returns empty if the backend cannot inspect. */
+    public static Optional<Overview> of(LockClient client, List<String> names) throws InterruptedException {
         List<Listing> locks = new ArrayList<>();
-        for (String part : parts) {
-            Listing.inspect(client, part).ifPresent(locks::add);
+        for (String name : names) {
+            Listing.inspect(client, name).ifPresent(locks::add);
         }
-        return locks.isEmpty() ? Optional.empty() : Optional.of(new Overview(locks, lastRunsOf(client, name)));
-    }
-
-    private static Optional<List<Run>> lastRunsOf(LockClient client, String name) throws InterruptedException {
-        try {
-            return client.heldLocks()
-                    .map(all -> newestMarks(all).stream()
-                            .filter(run -> run.lock().equals(name))
-                            .toList());
-        } catch (LockException e) {
-            // A user who may not list, or whose listing times out, must still see the holder.
-            return Optional.empty();
-        }
+        return locks.isEmpty() ? Optional.empty() : Optional.of(new Overview(locks, Optional.empty()));
     }
 
     private static List<Run> newestMarks(List<LockStatus> held) {
         BinaryOperator<Run> newer = BinaryOperator.maxBy(Comparator.comparing(Run::holder, OLDEST_FIRST));
+        Map<String, Instant> heldSince = new HashMap<>();
+        for (LockStatus status : held) {
+            status.holder().flatMap(LockStatus.Holder::askedAt).ifPresent(time -> heldSince.put(status.name(), time));
+        }
         Map<String, Run> byJob = new TreeMap<>();
         for (LockStatus status : held) {
             Matcher mark = Mark.NAME.matcher(status.name());
-            if (mark.matches()) {
-                status.holder()
-                        .ifPresent(holder -> byJob.merge(
-                                mark.group("job"), new Run(mark.group("lock"), status.name(), holder), newer));
+            if (mark.matches() && status.holder().isPresent()) {
+                Run run = new Run(
+                        mark.group("lock"), status.name(), status.holder().get());
+                // A call asks for its mark first, so behind an earlier holder of the job's lock it has not begun.
+                Instant asked = run.holder().askedAt().orElse(Instant.MIN);
+                if (!heldSince.getOrDefault(run.lock(), Instant.MAX).isBefore(asked)) {
+                    byJob.merge(mark.group("job"), run, newer);
+                }
             }
         }
         return List.copyOf(byJob.values());

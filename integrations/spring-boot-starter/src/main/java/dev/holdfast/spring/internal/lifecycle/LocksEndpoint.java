@@ -37,7 +37,7 @@ public final class LocksEndpoint {
         return readClients(null);
     }
 
-    /** Shows one lock and the last runs of its jobs. A name with slashes arrives as several segments. */
+    /** Shows one lock. A name with slashes arrives as several segments. */
     @ReadOperation
     public Map<String, @Nullable Object> lock(@Selector(match = Selector.Match.ALL_REMAINING) String... name) {
         return readClients(name.length == 0 ? null : String.join("/", name));
@@ -52,7 +52,7 @@ public final class LocksEndpoint {
 
     private static Map<String, @Nullable Object> read(LockClient client, @Nullable String name) {
         try {
-            Optional<Overview> found = name == null ? Overview.ofAll(client) : Overview.of(client, name, List.of(name));
+            Optional<Overview> found = name == null ? Overview.ofAll(client) : Overview.of(client, List.of(name));
             return found.map(Overview::toMap)
                     .orElseGet(() -> problem(
                             name == null
@@ -81,10 +81,10 @@ public final class LocksEndpoint {
             boolean byDefault = environment.containsProperty("management.endpoint.locks.access")
                     || environment.getProperty("management.endpoints.enabled-by-default", Boolean.class, true);
             ConfigurableListableBeanFactory beans = context.getBeanFactory();
+            // The search by type skips a definition whose class is still a placeholder.
             return environment.getProperty("management.endpoint.locks.enabled", Boolean.class, byDefault)
                     && beans != null
-                    && Stream.of(beans.getBeanDefinitionNames())
-                            .filter(bean -> !beans.getBeanDefinition(bean).isAbstract())
+                    && Stream.of(beans.getBeanNamesForType(Object.class, true, false))
                             .map(bean -> beans.findAnnotationOnBean(bean, Endpoint.class, false))
                             .noneMatch(other -> other != null && other.id().equals(ID));
         }
