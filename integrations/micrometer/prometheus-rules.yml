@@ -50,11 +50,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has held a lock for {{ $value | humanizeDuration }}; its work may hang"
 
-      # A later instance can still run a blocked tick, so this rule compares all instances. It fires for an hour.
+      # A later instance can still run a blocked tick, so this rule compares all instances. It fires until a tick runs, for at most a day.
       - alert: HoldfastTickMissed
         expr: |
-          max by (namespace, job, method) (max_over_time(holdfast_tick_last_seconds{outcome="blocked"}[1h]) > time() - 3600)
-          > max by (namespace, job, method) (max_over_time(holdfast_tick_last_seconds{outcome="started"}[2h]))
+          max by (namespace, job, method) (max_over_time(holdfast_tick_last_seconds{outcome="blocked"}[1d]) > time() - 86400)
+          > max by (namespace, job, method) (max_over_time(holdfast_tick_last_seconds{outcome="started"}[2d]))
         for: 1m
         labels:
           severity: warning

@@ -47,8 +47,14 @@ class NativeImageResourcesTest {
                     + "|\\w*(FieldUpdater|FieldAccessor|BeanWrapper|BeanUtils|PropertyMatches|DataSourceBuilder))");
 
     /** These sources compare class names, and load no class by its name. */
-    private static final Set<String> COMPARE_NAMES =
-            Set.of("AnnotationParser", "BeanCallbacks", "JvmShutdown", "MethodSignature", "Offload", "VirtualThreads");
+    private static final Set<String> COMPARE_NAMES = Set.of(
+            "AnnotationParser",
+            "BeanCallbacks",
+            "JvmShutdown",
+            "MethodSignature",
+            "MinimumHolds",
+            "Offload",
+            "VirtualThreads");
 
     /** These sources reflect on the application's classes, whose hints come from Spring or from the application. */
     private static final Set<String> REFLECT_ON_THE_APPLICATION = Set.of("BeanCallbacks", "IdentityText", "NameParser");

@@ -12,20 +12,41 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.scheduling.annotation.Scheduled;
 
 /** Tests which jobs must state {@code holdAtLeast}, because their lock cannot know the tick. */
 class MinimumHoldsTest {
     static class ByRate {
         @Scheduled(initialDelay = 1, fixedRate = 24, timeUnit = TimeUnit.HOURS)
-        @DistributedLock(name = "job", skipIfBusy = true, holdAtLeast = "${hold:}")
+        @DistributedLock(name = "job", skipIfBusy = true)
         public void run() {}
     }
 
     static class ByDelay {
         @Scheduled(initialDelay = 3_600_000, fixedDelayString = "${delay:3000}")
-        @DistributedLock(name = "job", skipIfBusy = true, holdAtLeast = "${hold:}")
+        @DistributedLock(name = "job", skipIfBusy = true)
         public void run() {}
+    }
+
+    static class Stated {
+        @Scheduled(initialDelay = 3_600_000, fixedDelay = 3_600_000)
+        @DistributedLock(name = "job", skipIfBusy = true, holdAtLeast = "${hold}")
+        public void run() {}
+    }
+
+    static class ThroughOwnProxy {
+        @Autowired
+        @Lazy
+        ThroughOwnProxy self;
+
+        @Scheduled(cron = "@hourly")
+        public void run() {
+            self.work();
+        }
+
+        @DistributedLock(name = "job", skipIfBusy = true)
+        public void work() {}
     }
 
     interface Reports {
@@ -34,7 +55,7 @@ class MinimumHoldsTest {
 
     static class LockedReports implements Reports {
         @Override
-        @DistributedLock(name = "report", skipIfBusy = true, holdAtLeast = "${hold:}")
+        @DistributedLock(name = "report", skipIfBusy = true)
         public void send() {}
     }
 
@@ -100,13 +121,19 @@ class MinimumHoldsTest {
         "dev.holdfast.spring.MinimumHoldsTest$ByDelay, 3000, 2700ms",
         "dev.holdfast.spring.MinimumHoldsTest$ByDelay, PT1M, 54s",
         "dev.holdfast.spring.MinimumHoldsTest$ByDelay, PT1H, 54m",
+        "dev.holdfast.spring.MinimumHoldsTest$ThroughOwnProxy, 3000, 54m",
         "dev.holdfast.spring.MinimumHoldsTest$Facade, 3000, 108m"
     })
-    void theRefusalOffersTwoValuesThatBothStart(Class<?> job, String delay, String most) {
+    void theRefusalOffersMostOfTheInterval(Class<?> job, String delay, String most) {
         ApplicationContextRunner application = application(job).withPropertyValues("delay=" + delay);
         assertThat(Startups.refusal(application)).contains("holdAtLeast = \"" + most + "\"", "holdAtLeast = \"0s\"");
-        assertStarts(application.withPropertyValues("hold=" + most));
-        assertStarts(application.withPropertyValues("hold=0s"));
+        assertStarts(application(Stated.class).withPropertyValues("hold=" + most));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0s", ""})
+    void zeroAndABlankPropertyCountAsStated(String hold) {
+        assertStarts(application(Stated.class).withPropertyValues("hold=" + hold));
     }
 
     @Test
@@ -123,6 +150,7 @@ class MinimumHoldsTest {
     @Test
     void otherCallersStart() {
         assertStarts(application(Unambiguous.class));
+        assertStarts(application(ByDelay.class).withPropertyValues("delay=" + Long.MAX_VALUE));
         assertStarts(application(Facade.class).withBean(OtherReports.class));
         assertStarts(Startups.with(ByRate.class, LockedReports.class, Facade.class));
     }

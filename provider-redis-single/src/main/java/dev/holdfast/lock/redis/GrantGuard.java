@@ -96,7 +96,7 @@ final class GrantGuard {
         return cluster ? primary.toString() : "";
     }
 
-    /** Returns the failure of a grant in this slot, or null if its primary is not paused. */
+    /** Returns the failure of a grant in this slot, or null if its primary is not paused. The starter matches its text. */
     @Nullable
     BackendException pauseOf(int slot, long deadline) throws BackendException, InterruptedException {
         if (pauses.isEmpty()) {

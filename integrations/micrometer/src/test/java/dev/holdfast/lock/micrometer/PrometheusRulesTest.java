@@ -164,16 +164,16 @@ class PrometheusRulesTest {
                 tests:
                   - interval: 1m
                     input_series:
-                      - {series: 'TICK{instance="a",method="missed",outcome="blocked"}', values: '0x4 300x200'}
-                      - {series: 'TICK{instance="a",method="missed",outcome="started"}', values: '60x205'}
-                      - {series: 'TICK{instance="a",method="late",outcome="blocked"}', values: '0x4 300x200'}
-                      - {series: 'TICK{instance="a",method="late",outcome="started"}', values: '0x205'}
-                      - {series: 'TICK{instance="b",method="late",outcome="started"}', values: '0x5 300x3 0x195'}
+                      - {series: 'TICK{instance="a",method="missed",outcome="blocked"}', values: '0x4 300x1500'}
+                      - {series: 'TICK{instance="a",method="missed",outcome="started"}', values: '60x1505'}
+                      - {series: 'TICK{instance="a",method="late",outcome="blocked"}', values: '0x4 300x1500'}
+                      - {series: 'TICK{instance="a",method="late",outcome="started"}', values: '0x1505'}
+                      - {series: 'TICK{instance="b",method="late",outcome="started"}', values: '0x5 300x3 0x1495'}
                     promql_expr_test:
                       - {expr: ALERTS, eval_time: 4m, exp_samples: []}
                       - {expr: 'group by (method) (ALERTS{alertstate="firing"})', eval_time: 6m, exp_samples: [MISSED]}
                       - {expr: 'group by (method) (ALERTS)', eval_time: 60m, exp_samples: [MISSED]}
-                      - {expr: ALERTS, eval_time: 200m, exp_samples: []}
+                      - {expr: ALERTS, eval_time: 1500m, exp_samples: []}
                 """.replace("TICK", "holdfast_tick_last_seconds")
                 .replace("MISSED", "{labels: '{method=\"missed\"}', value: 1}")
                 .replace("RULES", RULES.toString()));

@@ -7,7 +7,7 @@ import java.util.List;
  * The merged attributes of a method's annotations.
  *
  * @param statesWait whether an annotation sets {@code waitUpTo}
- * @param statesMinimumHold whether an annotation sets {@code holdAtLeast}, which may be zero
+ * @param statesMinimumHold whether an annotation sets {@code holdAtLeast}, which may be zero or a blank property
  * @param onCancel either "finish" or "cancel", or empty if the application has not chosen
  * @param client the name of the client's bean, or empty for the only or primary client
  */

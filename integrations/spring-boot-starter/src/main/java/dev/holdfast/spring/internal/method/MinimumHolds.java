@@ -1,10 +1,12 @@
 package dev.holdfast.spring.internal.method;
 
+import dev.holdfast.lock.LockRequest;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.springframework.asm.Type;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
@@ -65,7 +67,7 @@ public final class MinimumHolds {
         List<MethodBody.Call> calls = MethodBody.of(type).stream()
                 .filter(body -> body.signature.equals(signature(caller)))
                 .limit(1)
-                .flatMap(body -> body.outsideCalls.stream())
+                .flatMap(body -> Stream.concat(body.calls.stream(), body.outsideCalls.stream()))
                 .toList();
         return open.stream()
                 .filter(callee -> calls.stream().anyMatch(call -> reaches(call, callee, beans))
@@ -87,14 +89,18 @@ public final class MinimumHolds {
         return method.getName() + Type.getMethodDescriptor(method);
     }
 
+    /** An interval that no hold can cover, such as {@code Long.MAX_VALUE}, stands for a single run. */
     private static void refuseIfRepeating(LockedMethod job, JobSchedule schedule, String cause) {
-        schedule.shortestInterval().filter(interval -> !interval.isNegative()).ifPresent(interval -> {
-            throw LockedMethods.refusal(
-                    job.method(),
-                    cause + ", so every instance would run the job. State which you mean: holdAtLeast = \""
-                            + mostOf(interval) + "\" runs it about once per interval, and holdAtLeast = \"0s\" only"
-                            + " keeps the runs of a poller from overlapping");
-        });
+        schedule.shortestInterval()
+                .filter(interval -> !interval.isNegative() && interval.compareTo(LockRequest.MAX_LEASE) <= 0)
+                .ifPresent(interval -> {
+                    throw LockedMethods.refusal(
+                            job.method(),
+                            cause + ", so every instance would run the job. State which you mean: holdAtLeast = \""
+                                    + mostOf(interval)
+                                    + "\" runs it about once per interval, by skipping all other calls for that time, and"
+                                    + " holdAtLeast = \"0s\" only keeps the runs of a poller from overlapping");
+                });
     }
 
     /** Returns nine tenths of the interval, in a unit that leaves at least two digits. */
