@@ -15,6 +15,7 @@ import dev.holdfast.lock.testing.Wait;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -62,6 +63,14 @@ class TickShapesTest {
         @DistributedLock(name = "job", skipIfBusy = true)
         public Flux<Integer> run() {
             return Flux.just(1).doOnNext(one -> action.run());
+        }
+    }
+
+    static class FromFuture extends TicksTest.Job {
+        @Scheduled(cron = HOURLY)
+        @DistributedLock(name = "job", skipIfBusy = true)
+        public Mono<Void> run() {
+            return Mono.fromFuture(() -> CompletableFuture.runAsync(action));
         }
     }
 
@@ -194,6 +203,7 @@ class TickShapesTest {
                 OnExecutor.class,
                 AsMono.class,
                 AsFlux.class,
+                FromFuture.class,
                 TwoNames.class,
                 Composed.class,
                 BehindJdkProxy.class,
