@@ -2,10 +2,12 @@ package dev.holdfast.lock.cli;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.cli.text.Text;
 import dev.holdfast.lock.internal.hooks.Listing;
 import dev.holdfast.lock.internal.hooks.Overview;
 import java.io.PrintWriter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -65,7 +67,7 @@ final class ListCommand implements Callable<Integer> {
         List<String> names = names();
         String resolved = UriArgument.resolve(uri);
         try (LockClient locks = UriArgument.openToInspect(resolved)) {
-            Optional<Overview> found = name == null ? Overview.ofAll(locks) : Overview.of(locks, names);
+            Optional<Overview> found = name == null ? listAll(locks) : inspectEach(locks, names);
             if (found.isPresent()) {
                 print(found.get(), namespaceOf(resolved));
             } else {
@@ -91,6 +93,25 @@ final class ListCommand implements Callable<Integer> {
             throw new IllegalArgumentException("--permits needs --name");
         }
         return List.of();
+    }
+
+    private static Optional<Overview> listAll(LockClient locks) throws InterruptedException {
+        Optional<List<LockStatus>> held = locks.heldLocks();
+        return held.isEmpty() ? Optional.empty() : Optional.of(Overview.ofAll(held.get(), locks::sharedHolders));
+    }
+
+    private static Optional<Overview> inspectEach(LockClient locks, List<String> names) throws InterruptedException {
+        List<Listing> found = new ArrayList<>();
+        for (String lock : names) {
+            inspect(locks, lock).ifPresent(found::add);
+        }
+        return found.isEmpty() ? Optional.empty() : Optional.of(Overview.of(found));
+    }
+
+    /** Inspects a lock and its readers. Returns empty if the backend cannot do that. */
+    static Optional<Listing> inspect(LockClient locks, String name) throws InterruptedException {
+        Optional<LockStatus> status = locks.inspect(name);
+        return status.isEmpty() ? Optional.empty() : Optional.of(Listing.of(status.get(), locks::sharedHolders));
     }
 
     private static String namespaceOf(String uri) {

@@ -258,7 +258,7 @@ final class RunCommand implements Callable<Integer> {
         String message = "lock " + quoted(name) + (shared ? " was held or awaited by a writer" : " was held by others")
                 + " for the whole wait";
         try {
-            return Listing.inspect(locks, name)
+            return ListCommand.inspect(locks, name)
                     .flatMap(RunCommand::describeHolders)
                     .map(holders -> message + "; " + Text.printable(holders))
                     .orElse(message);

@@ -157,10 +157,11 @@ class SharedLocksTest {
     @Test
     void theReadersOfAHashedNameAreNotCounted() throws Exception {
         Listing lock = Listing.of(
-                client, new LockStatus("sha256:00", client.inspect("x").flatMap(LockStatus::holder), Optional.empty()));
+                new LockStatus("sha256:00", client.inspect("x").flatMap(LockStatus::holder), Optional.empty()),
+                client::sharedHolders);
         assertThat(String.join("\n", ListingFormat.lines(lock)))
                 .containsSubsequence("1 or more readers", "reader:  " + first.id());
-        String json = ListingFormat.json(new Overview(List.of(lock), Optional.empty()).toMap());
+        String json = ListingFormat.json(Overview.of(List.of(lock)).toMap());
         assertThat(firstLock(json).get("readers").isJsonNull()).isTrue();
     }
 

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.hooks;
 
-import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockStatus;
 import java.util.List;
 import java.util.Optional;
@@ -12,18 +11,17 @@ import java.util.Optional;
  *     last reader left between the two requests
  */
 public record Listing(LockStatus status, Optional<List<LockStatus.Holder>> readers) {
-    /** Inspects a lock. Returns empty if the backend cannot do that. */
-    public static Optional<Listing> inspect(LockClient locks, String name) throws InterruptedException {
-        Optional<LockStatus> status = locks.inspect(name);
-        return status.isEmpty() ? Optional.empty() : Optional.of(of(locks, status.get()));
+    /** Stands for {@code LockClient.sharedHolders}. */
+    public interface ReaderQuery {
+        List<LockStatus.Holder> readersOf(String name) throws InterruptedException;
     }
 
     /** Asks the servers for the readers, if the status shows one. */
-    public static Listing of(LockClient locks, LockStatus status) throws InterruptedException {
+    public static Listing of(LockStatus status, ReaderQuery query) throws InterruptedException {
         if (status.holder().filter(LockStatus.Holder::isShared).isEmpty()) {
             return new Listing(status, Optional.of(List.of()));
         }
-        List<LockStatus.Holder> readers = locks.sharedHolders(status.name());
+        List<LockStatus.Holder> readers = query.readersOf(status.name());
         return readers.isEmpty()
                 ? new Listing(status, Optional.empty())
                 : new Listing(

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.hooks;
 
-import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockStatus;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,25 +30,20 @@ public record Overview(List<Listing> locks, Optional<List<Run>> lastRuns) {
             .thenComparing(holder -> holder.remaining().orElse(Duration.ZERO))
             .thenComparingLong(holder -> holder.token().orElse(0));
 
-    /** Lists all held locks, with marks as last runs only. Returns empty if the backend cannot list its locks. */
-    public static Optional<Overview> ofAll(LockClient client) throws InterruptedException {
-        Optional<List<LockStatus>> held = client.heldLocks();
+    /** Takes all held locks of a namespace, and shows the marks among them as last runs only. */
+    public static Overview ofAll(List<LockStatus> held, Listing.ReaderQuery readers) throws InterruptedException {
         List<Listing> locks = new ArrayList<>();
-        for (LockStatus status : held.orElse(List.of())) {
+        for (LockStatus status : held) {
             if (!Mark.NAME.matcher(status.name()).matches()) {
-                locks.add(Listing.of(client, status));
+                locks.add(Listing.of(status, readers));
             }
         }
-        return held.map(all -> new Overview(locks, Optional.of(newestMarks(all))));
+        return new Overview(locks, Optional.of(newestMarks(held)));
     }
 
-    /** Inspects these locks, without the cost of listing the namespace. Returns empty if the backend cannot inspect. */
-    public static Optional<Overview> of(LockClient client, List<String> names) throws InterruptedException {
-        List<Listing> locks = new ArrayList<>();
-        for (String name : names) {
-            Listing.inspect(client, name).ifPresent(locks::add);
-        }
-        return locks.isEmpty() ? Optional.empty() : Optional.of(new Overview(locks, Optional.empty()));
+    /** Shows only these locks, which saves the cost of listing the namespace. */
+    public static Overview of(List<Listing> locks) {
+        return new Overview(locks, Optional.empty());
     }
 
     private static List<Run> newestMarks(List<LockStatus> held) {

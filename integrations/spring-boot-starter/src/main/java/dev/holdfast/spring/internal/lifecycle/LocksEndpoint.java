@@ -2,6 +2,8 @@ package dev.holdfast.spring.internal.lifecycle;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockException;
+import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.internal.hooks.Listing;
 import dev.holdfast.lock.internal.hooks.Overview;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -52,18 +54,28 @@ public final class LocksEndpoint {
 
     private static Map<String, @Nullable Object> read(LockClient client, @Nullable String name) {
         try {
-            Optional<Overview> found = name == null ? Overview.ofAll(client) : Overview.of(client, List.of(name));
-            return found.map(Overview::toMap)
-                    .orElseGet(() -> problem(
-                            name == null
-                                    ? "This backend cannot list its locks; append a lock's name to the path"
-                                    : "This backend cannot report the holder of a lock"));
+            return name == null ? listAll(client) : inspect(client, name);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return problem("The listing was interrupted");
         } catch (LockException | IllegalStateException | IllegalArgumentException e) {
             return problem(e.getMessage());
         }
+    }
+
+    private static Map<String, @Nullable Object> listAll(LockClient client) throws InterruptedException {
+        Optional<List<LockStatus>> held = client.heldLocks();
+        return held.isPresent()
+                ? Overview.ofAll(held.get(), client::sharedHolders).toMap()
+                : problem("This backend cannot list its locks; append a lock's name to the path");
+    }
+
+    private static Map<String, @Nullable Object> inspect(LockClient client, String name) throws InterruptedException {
+        Optional<LockStatus> status = client.inspect(name);
+        return status.isPresent()
+                ? Overview.of(List.of(Listing.of(status.get(), client::sharedHolders)))
+                        .toMap()
+                : problem("This backend cannot report the holder of a lock");
     }
 
     private static Map<String, @Nullable Object> problem(@Nullable String message) {
