@@ -33,8 +33,8 @@ class GuaranteesIT {
         REPORTS.put("redlock²", "redlock/RedlockFiveNodesTckIT");
         REPORTS.put("zookeeper³", "zookeeper/ZooKeeperEnsembleTckIT");
         REPORTS.put("etcd⁴", "etcd/EtcdClusterTckIT");
+        REPORTS.put("mysql, default⁵", "mysql-named/LeaseTableTckIT");
         REPORTS.put("mysql, named locks⁵", "mysql-named/MySqlTckIT");
-        REPORTS.put("mysql, lease table⁵", "mysql-named/LeaseTableTckIT");
         REPORTS.put("postgresql⁶", "postgresql/PostgresTckIT");
         REPORTS.put("mongodb⁷", "mongodb/MongoTckIT");
     }

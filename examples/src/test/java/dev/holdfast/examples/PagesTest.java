@@ -100,14 +100,12 @@ class PagesTest {
 
     /** MySQL's two modes do not exclude each other, so clients that are copied from different pages need the same one. */
     @Test
-    void mySqlSamplesUseTheLeaseTable() {
+    void mySqlSamplesUseTheDefaultMode() {
         Stream<String> clients = pages().flatMap(page -> MYSQL_CLIENT
                 .matcher(Markdown.text(page))
                 .results()
                 .map(client -> Markdown.name(page) + ": " + client.group()));
-        assertThat(clients)
-                .isNotEmpty()
-                .allSatisfy(client -> assertThat(client).containsPattern("lease-table\\W+true"));
+        assertThat(clients).isNotEmpty().allSatisfy(client -> assertThat(client).doesNotContain("lease-table"));
     }
 
     private static void assertMatches(Map<String, String> documented, List<Option<?>> options) {

@@ -129,11 +129,11 @@ class KilledRunIT {
     @Tag("full")
     void theProgramDoesNotWriteAfterTheNextHolderOnMySql() throws Exception {
         try (Node mysql = SqlServers.mysql("test", "locks")) {
-            String uri = "mysql://root:test@" + LockOptions.show(mysql.published()) + "/locks";
+            String uri = "mysql://root:test@" + LockOptions.show(mysql.published()) + "/locks?lease-table=false";
             Path writes = directory.resolve("writes");
             try (LockClient next = LockProviders.open(uri)) {
                 for (int round = 0; round < 10; round++) {
-                    Process run = start("$HOLDFAST run --name n " + uri + " -- sh -c 'echo $$ >program" + round
+                    Process run = start("$HOLDFAST run --name n '" + uri + "' -- sh -c 'echo $$ >program" + round
                             + "; while :; do echo >>writes; done'");
                     long program = pid("program" + round);
                     CompletableFuture<Long> sizeAtGrant = Background.start(() -> next.call(

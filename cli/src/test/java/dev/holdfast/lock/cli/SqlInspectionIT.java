@@ -70,14 +70,14 @@ class SqlInspectionIT {
     }
 
     @Test
-    void commandsThatInspectCreateNoLeaseTable() throws Exception {
-        assertCreateNothing(mysqlNode(), at -> mysql(at) + "&lease-table=true");
+    void commandsThatInspectCreateNoTableForNamedLocks() throws Exception {
+        assertCreateNothing(mysqlNode(), at -> mysql(at) + "&lease-table=false");
     }
 
     @Test
     void leaseTableIsListedAndItsTokensAreRaised() throws Exception {
         try (Node server = mysqlNode().start()) {
-            String url = mysql(server.address()) + "&lease-table=true";
+            String url = mysql(server.address());
             assertThat(run("raise-tokens", "--above", "4000000000000000000", url))
                     .as("%s", out)
                     .isZero();

@@ -48,12 +48,12 @@ class BusyCrashIT {
             redis 8.0 threads     | redis://host                                   | EXCLUSION TOKEN_ORDER
             redis 8.8             | redis://host                                   | EXCLUSION TOKEN_ORDER
             redis 8.8 threads     | redis://host                                   | ''
-            mariadb               | mysql://root:test@host/locks                   | TOKEN_ORDER
-            mariadb               | mysql://root:test@host/locks?lease-table=true  | EXCLUSION TOKEN_ORDER
+            mariadb               | mysql://root:test@host/locks?lease-table=false | TOKEN_ORDER
+            mariadb               | mysql://root:test@host/locks                   | EXCLUSION TOKEN_ORDER
+            mariadb as a replica  | mysql://root:test@host/locks?lease-table=false | ''
             mariadb as a replica  | mysql://root:test@host/locks                   | ''
-            mariadb as a replica  | mysql://root:test@host/locks?lease-table=true  | ''
-            mysql                 | mysql://root:test@host/locks                   | TOKEN_ORDER
-            mysql                 | mysql://root:test@host/locks?lease-table=true  | EXCLUSION TOKEN_ORDER
+            mysql                 | mysql://root:test@host/locks?lease-table=false | TOKEN_ORDER
+            mysql                 | mysql://root:test@host/locks                   | EXCLUSION TOKEN_ORDER
             postgresql            | postgresql://postgres:test@host/postgres       | EXCLUSION TOKEN_ORDER
             etcd                  | etcd://host                                    | EXCLUSION TOKEN_ORDER
             zookeeper             | zookeeper://host?session-timeout=30s           | EXCLUSION TOKEN_ORDER

@@ -24,10 +24,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 class CloseWhileConnectingIT {
     @ParameterizedTest
-    @ValueSource(
-            strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
+    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-named", "postgresql", "mongodb"})
     void noConnectionStaysOpen(String scheme) throws Exception {
-        LockProvider provider = Servers.provider(scheme.replace("-lease-table", ""));
+        LockProvider provider = Servers.provider(scheme.replace("-named", ""));
         List<LinkRoute> routes = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
             // On a busy machine, loading a client library can take longer than the operation timeout.

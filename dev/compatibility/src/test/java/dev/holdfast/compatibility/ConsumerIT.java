@@ -253,7 +253,7 @@ class ConsumerIT {
                     SampleInstance b = new SampleInstance(sample, properties)) {
                 a.awaitStart();
                 b.awaitStart();
-                assertThat(a.get("/actuator/locks")).contains(mysql ? "cannot list its locks" : "\"lastRuns\":[");
+                assertThat(a.get("/actuator/locks")).contains("\"lastRuns\":[");
                 assertThat(a.get("/actuator/locks/a/b")).contains("{\"name\":\"a/b\",\"holder\":null,");
                 assertThat(b.get("/actuator/locks")).contains("\"status\":404");
                 assertThat(a.get("/actuator/health")).containsPattern("\"holdfast\":\\{[^}]*\"status\":\"UP\"");

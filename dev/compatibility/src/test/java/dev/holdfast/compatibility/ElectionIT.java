@@ -52,13 +52,7 @@ class ElectionIT {
 
     /** These backends have durable tokens, and claim exclusion through a restart. */
     @ParameterizedTest
-    @CsvSource({
-        "postgresql, ''",
-        "mongodb, ''",
-        "mysql, ?lease-table=true",
-        "etcd, ''",
-        "zookeeper, ?session-timeout=6s"
-    })
+    @CsvSource({"postgresql, ''", "mongodb, ''", "mysql, ''", "etcd, ''", "zookeeper, ?session-timeout=6s"})
     void termsRiseAndNeverOverlap(String scheme, String options) throws Exception {
         try (Servers servers = Servers.start(scheme).with(options)) {
             Node server = servers.nodes().get(0);

@@ -29,8 +29,8 @@ class LeaseTableLayoutIT {
                     new JdbcTemplate(new DriverManagerDataSource("jdbc:" + servers.uri() + "?allowMultiQueries=true"));
             mysql.execute(Files.readString(RELEASED.resolve("lease-tables.sql")));
             mysql.execute(Files.readString(RELEASED.resolve("lease-rows.sql")));
-            try (LockClient client = LockProviders.open(
-                    servers.uri() + "?lease-table=true&create-table=false&namespace=shop&operation-timeout=10s")) {
+            try (LockClient client =
+                    LockProviders.open(servers.uri() + "?create-table=false&namespace=shop&operation-timeout=10s")) {
                 assertThat(client.tryAcquire(LockRequest.of(HELD).waitUpTo(Duration.ZERO)))
                         .isEmpty();
                 LockStatus.Holder holder =

@@ -33,7 +33,7 @@ class ListTickIT {
         "redlock, '', true, true",
         "zookeeper, '', true, true",
         "etcd, '', true, true",
-        "mysql, ?lease-table=true, true, true",
+        "mysql, '', true, true",
         "mysql, ?lease-table=false, false, false",
         "postgresql, '', true, true",
         "mongodb, '', true, true"

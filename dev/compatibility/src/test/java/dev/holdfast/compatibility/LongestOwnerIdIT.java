@@ -41,7 +41,7 @@ class LongestOwnerIdIT {
         "redlock, ''",
         "zookeeper, ''",
         "etcd, ''",
-        "mysql, ?lease-table=true",
+        "mysql, ''",
         "postgresql, ''",
         "mongodb, ''"
     })

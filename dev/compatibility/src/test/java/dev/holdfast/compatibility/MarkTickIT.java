@@ -13,6 +13,8 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the marks of ticks on the backends that cannot simply give them a long lease. */
 @Tag("full")
@@ -59,15 +61,12 @@ class MarkTickIT {
     }
 
     /** The starter shortens marks by this declaration. */
-    @Test
-    void onlyMySqlsNamedLocksNeedAConnection() throws Exception {
-        try (Servers servers = Servers.start("mysql");
-                LockClient table =
-                        LockProviders.open(servers.with("?lease-table=true").uri());
-                LockClient named =
-                        LockProviders.open(servers.with("?lease-table=false").uri())) {
-            assertThat(named.declared().hold()).isEqualTo(HoldModel.CONNECTION);
-            assertThat(table.declared().hold()).isEqualTo(HoldModel.LEASE);
+    @ParameterizedTest
+    @CsvSource({"mysql, LEASE", "mysql-named, CONNECTION"})
+    void onlyMySqlsNamedLocksNeedAConnection(String scheme, HoldModel hold) throws Exception {
+        try (Servers servers = Servers.start(scheme);
+                LockClient client = LockProviders.open(servers.uri())) {
+            assertThat(client.declared().hold()).isEqualTo(hold);
         }
     }
 }

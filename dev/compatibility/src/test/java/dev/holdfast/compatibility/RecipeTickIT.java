@@ -19,8 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(300)
 class RecipeTickIT {
     @ParameterizedTest
-    @ValueSource(
-            strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
+    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-named", "postgresql", "mongodb"})
     void eachJobRunsOnceThroughAStallAndARestart(String backend) throws Exception {
         try (Servers servers = Servers.start(backend);
                 LockClient first = open(servers);

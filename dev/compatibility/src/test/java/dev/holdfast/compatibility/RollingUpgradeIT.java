@@ -1,6 +1,7 @@
 package dev.holdfast.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.mongodb.client.MongoClient;
 import com.mongodb.client.MongoClients;
@@ -31,6 +32,7 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.bson.Document;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -49,6 +51,7 @@ import redis.clients.jedis.args.ClientType;
 @Execution(ExecutionMode.CONCURRENT)
 class RollingUpgradeIT {
     private static final String LOCK = "orders/42 %a";
+    private static final String NAMED_LOCKS = "?lease-table=false";
     private static final int BUSY = 121;
     private static final int LEASE_SECONDS = 20;
 
@@ -109,7 +112,7 @@ class RollingUpgradeIT {
                 "zookeeper",
                 "etcd",
                 "mysql",
-                "mysql-lease-table",
+                "mysql-named",
                 "postgresql",
                 "mongodb"
             })
@@ -192,8 +195,7 @@ class RollingUpgradeIT {
 
     @Tag("full")
     @ParameterizedTest
-    @ValueSource(
-            strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
+    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-named", "postgresql", "mongodb"})
     void oldAndNewClientsShareThePermitsOfASemaphore(String scheme) throws Exception {
         LockRequest permit = LockRequest.of(LOCK).permits(2).waitUpTo(Duration.ofMinutes(1));
         try (Servers servers = Servers.start(scheme);
@@ -213,6 +215,51 @@ class RollingUpgradeIT {
             assertThat(client.tryAcquire(permit.waitUpTo(Duration.ZERO))).isEmpty();
             Files.delete(held);
             assertThat(exitCode(old)).isZero();
+        }
+    }
+
+    @Tag("full")
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void noNewClientIgnoresAnOldHolderOfANamedLock(boolean migrating) throws Exception {
+        try (Servers servers = Servers.start("mysql")) {
+            String uri = servers.uri();
+            Path held = directory.resolve("named");
+            Process old = run(released(), servers.with(NAMED_LOCKS), "60s", held);
+            assertThat(isGranted(held, Duration.ofMinutes(1))).isTrue();
+            try (LockClient named = LockProviders.open(uri + NAMED_LOCKS)) {
+                assertThat(named.tryAcquire(LockRequest.of(LOCK).waitUpTo(Duration.ZERO)))
+                        .isEmpty();
+            }
+            if (migrating) {
+                new JdbcTemplate(new DriverManagerDataSource("jdbc:" + uri + "?allowMultiQueries=true"))
+                        .execute(Files.readString(Path.of("released/ca11a95/lease-tables.sql")));
+            } else {
+                assertThatThrownBy(() -> LockProviders.open(uri + "?lease-table=true"))
+                        .hasMessageContaining("set lease-table=false");
+            }
+            for (String options :
+                    List.of("", "?create-table=lazy", "?create-table=false", "?fencing=none", "?sessions=2")) {
+                assertThatThrownBy(() -> LockProviders.open(uri + options))
+                        .hasMessageContaining("set lease-table=false");
+            }
+            assertThat(exitCode(start(LABELLED, List.of("list", uri)))).isNotZero();
+            Files.delete(held);
+            assertThat(exitCode(old)).isZero();
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void anOldClientOnNamedLocksRefusesTheSchemaOfANewClient() throws Exception {
+        try (Servers servers = Servers.start("mysql");
+                LockClient client = LockProviders.open(servers.uri());
+                Lease lease = client.acquire(LockRequest.of(LOCK))) {
+            Path held = directory.resolve("named");
+            assertThat(exitCode(run(released(), servers.with(NAMED_LOCKS), "0ms", held)))
+                    .isNotZero()
+                    .isNotEqualTo(BUSY);
+            assertThat(held).doesNotExist();
         }
     }
 
@@ -380,7 +427,7 @@ class RollingUpgradeIT {
                     .isEqualTo(BUSY);
         }
         String ownerId = Files.readString(Path.of(tokenFile + ".id")).strip();
-        boolean namedLocks = servers.uri().startsWith("mysql") && !usesLeaseTable(servers);
+        boolean namedLocks = servers.uri().endsWith(NAMED_LOCKS);
         assertThat(shown).contains(namedLocks ? "connection " : ownerId);
     }
 
@@ -481,13 +528,17 @@ class RollingUpgradeIT {
     }
 
     private static boolean usesLeaseTable(Servers servers) {
-        return servers.uri().contains("lease-table=true");
+        return servers.uri().startsWith("mysql") && !servers.uri().endsWith(NAMED_LOCKS);
     }
 
     /** A released CLI opens only once, which a cold JVM on a busy machine may not finish within the default timeout. */
     private static String uri(Client version, Servers servers) {
-        String uri = servers.uri();
-        return version.cli().equals(CURRENT_CLI) ? uri : uri + (uri.contains("?") ? "&" : "?") + "operation-timeout=5s";
+        if (version.cli().equals(CURRENT_CLI)) {
+            return servers.uri();
+        }
+        // Named locks are the release's default.
+        String uri = servers.uri().replace(NAMED_LOCKS, "") + (usesLeaseTable(servers) ? "?lease-table=true" : "");
+        return uri + (uri.contains("?") ? "&" : "?") + "operation-timeout=5s";
     }
 
     private static List<String> waiters(LockClient observer) throws InterruptedException {

@@ -26,8 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(300)
 class ScheduledJobsIT {
     @ParameterizedTest
-    @ValueSource(
-            strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-lease-table", "postgresql", "mongodb"})
+    @ValueSource(strings = {"redis", "redlock", "zookeeper", "etcd", "mysql", "mysql-named", "postgresql", "mongodb"})
     void eachTickRunsOnce(String backend) throws Exception {
         try (Servers servers = startServers(backend);
                 Consumer.Run ahead = start("boot-3.2", servers, "-Dahead=10");
@@ -40,7 +39,7 @@ class ScheduledJobsIT {
             long first = JobsMain.tickAt(System.currentTimeMillis() + 10_000, JobsMain.FREQUENT) + 2;
             long last = first + 1;
             awaitTick(ahead, last);
-            if (backend.equals("mysql")) {
+            if (backend.equals("mysql-named")) {
                 // Named locks end with their process, so the winner stays until the others have reached its ticks.
                 last += 4;
                 awaitTick(ahead, last);

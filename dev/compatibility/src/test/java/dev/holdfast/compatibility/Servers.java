@@ -28,8 +28,8 @@ record Servers(List<Node> nodes, String uri, Closeable containers) implements Au
     }
 
     static Servers start(String scheme) throws Exception {
-        if (scheme.equals("mysql-lease-table")) {
-            return start("mysql").with("?lease-table=true");
+        if (scheme.equals("mysql-named")) {
+            return start("mysql").with("?lease-table=false");
         }
         if (scheme.startsWith("redis-")) {
             RedisDeployment redis = scheme.equals("redis-cluster") ? RedisCluster.start() : RedisSentinels.start();

@@ -30,7 +30,7 @@ class ShedLockBackendsIT {
     private final LockConfiguration job = new LockConfiguration(Instant.now(), "job", HOUR, Duration.ZERO);
 
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "postgresql", "mysql-lease-table", "mongodb", "etcd"})
+    @ValueSource(strings = {"redis", "postgresql", "mysql", "mongodb", "etcd"})
     void theServerKeepsTheLockForLockAtMostFor(String scheme) throws Exception {
         try (Servers servers = Servers.start(scheme);
                 LoggedWarnings warnings = new LoggedWarnings(HoldfastLockProvider.class);
@@ -63,14 +63,14 @@ class ShedLockBackendsIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"redlock, longest lease is 20 s", "zookeeper, session", "mysql, connection"})
+    @CsvSource({"redlock, longest lease is 20 s", "zookeeper, session", "mysql-named, connection"})
     void otherBackendsWarnAtStartupAndStillLock(String scheme, String reason) throws Exception {
         try (Servers servers = Servers.start(scheme);
                 LoggedWarnings warnings = new LoggedWarnings(HoldfastLockProvider.class);
                 LockClient client = LockProviders.open(servers.uri())) {
             HoldfastLockProvider provider = new HoldfastLockProvider(client);
             assertThat(warnings.messages()).singleElement().asString().contains("lockAtMostFor", reason);
-            assertThat(warnings.messages().get(0).contains("lease-table=true")).isEqualTo(scheme.equals("mysql"));
+            assertThat(warnings.messages().get(0).contains("the lease table")).isEqualTo(scheme.equals("mysql-named"));
 
             // A new Redlock node does not vote at once.
             client.run(LockRequest.of("ready").waitUpTo(Duration.ofMinutes(1)), lease -> {});

@@ -41,7 +41,7 @@ class ShedLockTickIT {
     private final List<Tick> adaptedTicks = new ArrayList<>();
 
     @ParameterizedTest
-    @ValueSource(strings = {"mysql-lease-table", "postgresql"})
+    @ValueSource(strings = {"mysql", "postgresql"})
     void theAdapterKeepsEveryTick(String backend) throws Exception {
         boolean postgres = backend.equals("postgresql");
         try (Servers servers = Servers.start(backend)) {

@@ -30,12 +30,12 @@ class SlowServerIT {
 
     @ParameterizedTest
     @Execution(ExecutionMode.CONCURRENT)
-    @ValueSource(strings = {"redis", "redlock", "etcd", "postgresql", "mongodb", "mysql-lease-table"})
+    @ValueSource(strings = {"redis", "redlock", "etcd", "postgresql", "mongodb", "mysql"})
     void leaseSurvivesReplicationLag(String scheme) throws Exception {
         List<LaggingProxy> proxies = new ArrayList<>();
         try (Servers servers = Servers.start(scheme)) {
             // The proxy must read the requests, which MySQL encrypts by default.
-            String uri = servers.uri() + (scheme.startsWith("mysql") ? "&tls=false" : "");
+            String uri = servers.uri() + (scheme.startsWith("mysql") ? "?tls=false" : "");
             for (Node node : servers.nodes()) {
                 // The lease table's renewals contain only a hash of the name.
                 LaggingProxy proxy =

@@ -137,7 +137,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     private void warnAboutBackend(String reason) {
         if (!warnedAboutBackend.getAndSet(true)) {
             String remedy = client.declared().hold() == HoldModel.CONNECTION
-                    ? "On MySQL, move to lease-table=true as docs/migration.md describes. Otherwise use"
+                    ? "On MySQL, move to the lease table as docs/migration.md describes. Otherwise use"
                     : "Use";
             LOG.log(
                     System.Logger.Level.WARNING,

@@ -61,7 +61,7 @@ class MigrationIT {
     void eachTickRunsOnceDuringAMoveFromNamedLocks() {
         // The first steps of the migration.
         var unused = leaseTable();
-        deployTwice(() -> holdfast(MySql.namedLocks(server.address()) + "?lease-table=false"));
+        deployTwice(() -> holdfast(MySql.uri(server.address()) + "?lease-table=false"));
     }
 
     @Test

@@ -21,12 +21,12 @@ final class MySql {
                 .get(0);
     }
 
-    static String namedLocks(InetSocketAddress at) {
+    static String uri(InetSocketAddress at) {
         return "mysql://root:" + PASSWORD + "@" + LockOptions.show(at) + "/" + SCHEMA;
     }
 
     static String leaseTable(InetSocketAddress at) {
-        return namedLocks(at) + "?lease-table=true";
+        return uri(at) + "?lease-table=true";
     }
 
     static DataSource dataSource(Node server) {

@@ -83,9 +83,9 @@ class StartRetriesTest {
     /** Like a client of Galera, a client that has not connected claims no exclusion through a restart. */
     @ParameterizedTest
     @CsvSource({
-        "mysql, /app?lease-table=true&, 20, 10",
-        "mysql, /app?lease-table=true&, 600, 15",
-        "mysql, /app?lease-table=true&, 0, 0",
+        "mysql, /app?, 20, 10",
+        "mysql, /app?, 600, 15",
+        "mysql, /app?, 0, 0",
         "mysql, /app?, 20, 0",
         "redis, ?, 20, 0"
     })

@@ -420,12 +420,12 @@ class DataSourceIT {
                             "spring.datasource.password=second",
                             HIKARI + "catalog=shop")
                     .run(DataSourceIT::assertLocks);
-            root.execute("DROP TABLE holdfast_token");
-            runner.withPropertyValues("spring.datasource.password=second", "holdfast.options.lease-table=true")
-                    .run(DataSourceIT::assertLocks);
             assertThat(root.queryForList("SELECT name FROM holdfast_lease", String.class))
                     .containsExactly("sku");
             root.execute("DROP TABLE holdfast_lease");
+            runner.withPropertyValues("spring.datasource.password=second", "holdfast.options.lease-table=false")
+                    .run(DataSourceIT::assertLocks);
+            root.execute("DROP TABLE holdfast_token");
             // The pool's password is outdated by now.
             runner.withPropertyValues("holdfast.options.password=second").run(DataSourceIT::assertLocks);
             runner.withPropertyValues(

@@ -57,6 +57,9 @@ final class DriverSource implements ConnectionSource {
         properties.setProperty("elideSetAutoCommits", "true");
         tlsContextKey = settings.tls().map(TlsSocketFactory::register).orElse("");
         properties.setProperty("sslMode", settings.sslMode().name());
+        // A server ends the handshake if it gets a certificate that the JVM has for another service.
+        properties.setProperty(
+                "fallbackToSystemKeyStore", Boolean.toString(settings.sslMode() != MySqlSettings.SslMode.PREFERRED));
         if (tlsContextKey.isEmpty()) {
             // Without TLS the password is only as safe as the network, so pinning the server's key would not help.
             properties.setProperty("allowPublicKeyRetrieval", "true");

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * Provides locks on MySQL or MariaDB: {@code
  * mysql://user:password@host[:port]/schema[?option=value]}. The scheme {@code mariadb} and JDBC URLs work too.
  *
- * <p>By default, a lock is a named lock, which ends with its connection. With {@code lease-table=true}, it is a row in a
- * table, which survives restarts and works on Galera. The two modes do not exclude each other.
+ * <p>By default, a lock is a row in a table, which survives restarts and works on Galera. With {@code
+ * lease-table=false}, it is a named lock, which ends with its connection. The two modes do not exclude each other.
  *
  * <p>{@code docs/backends/mysql.md} describes the guarantees, options and failure modes.
  */
@@ -44,12 +44,12 @@ public final class MySqlLockProvider implements LockProvider {
      * Creates a provider that borrows connections from the application's data source, which stays open. The options
      * then have no host, credentials or schema.
      *
-     * <p>Each session keeps one connection: up to {@code sessions} of them, plus up to {@code waiting-sessions}
-     * for contended locks, which is six by default. These connections never join a transaction of the caller. A pool
-     * needs room for them besides the application's own work; while it is exhausted, locks are unavailable.
+     * <p>The lease table borrows up to {@code connections}, which is six by default, for a second at a time. These
+     * connections never join a transaction of the caller. A pool needs room for them besides the application's own work;
+     * while it is exhausted, locks are unavailable, and if it stays so, all leases end.
      *
-     * <p>The lease table borrows up to {@code connections}, for a second at a time. Its renewals need a free connection,
-     * so a pool that stays exhausted ends all leases.
+     * <p>Named locks keep one connection for each session: up to {@code sessions} of them, plus up to {@code
+     * waiting-sessions} for contended locks, which is also six by default.
      */
     public static MySqlLockProvider on(DataSource source) {
         return new MySqlLockProvider(Objects.requireNonNull(source, "source"));
@@ -77,12 +77,12 @@ public final class MySqlLockProvider implements LockProvider {
 
     @Override
     public LockGuarantees declared() {
-        return MySqlGuarantees.DECLARED;
+        return MySqlGuarantees.LEASE_TABLE;
     }
 
     @Override
     public LockGuarantees declared(LockOptions options) {
-        return options.reader(options()).get(MySqlSettings.LEASE_TABLE) ? MySqlGuarantees.LEASE_TABLE : declared();
+        return options.reader(options()).get(MySqlSettings.LEASE_TABLE) ? declared() : MySqlGuarantees.NAMED_LOCKS;
     }
 
     @Override

@@ -29,9 +29,14 @@ public final class Clients {
         return open(TestServer.shared().options());
     }
 
-    /** Opens a client on a data source, with options given as alternating names and values. */
+    /** Returns the options of named locks, without a server. */
+    public static LockOptions.Builder namedLocks() {
+        return LockOptions.builder("mysql").option("lease-table", "false");
+    }
+
+    /** Opens a client on named locks and a data source, with options given as alternating names and values. */
     public static LockClient open(DataSource source, String... options) {
-        LockOptions.Builder builder = LockOptions.builder("mysql");
+        LockOptions.Builder builder = namedLocks();
         for (int i = 0; i < options.length; i += 2) {
             builder.option(options[i], options[i + 1]);
         }

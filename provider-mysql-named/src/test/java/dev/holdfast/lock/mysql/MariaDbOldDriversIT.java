@@ -47,7 +47,7 @@ class MariaDbOldDriversIT {
 
         // HikariCP validates only connections that have been idle for this long, by default 500 ms.
         String output = Jvm.java("-Dcom.zaxxer.hikari.aliveBypassWindowMs=600000")
-                .with("-cp", classPath, RevokeAndQuery.class.getName(), server.jdbcUrl("mariadb", ""))
+                .with("-cp", classPath, RevokeAndQuery.class.getName(), server.jdbcUrl("mariadb", "&lease-table=false"))
                 .run();
 
         assertThat(output).contains("All queries worked with driver " + version);

@@ -38,7 +38,7 @@ class MySqlDeploymentIT {
     @CsvSource({"&useSSL=false&serverTimezone=UTC, TCP/IP", "&useUnicode=true, SSL/TLS", "&useSSL=true, SSL/TLS"})
     void jdbcUrlOpensAClientWithItsTransport(String parameters, String transport) throws Exception {
         TestServer server = TestServer.shared();
-        try (LockClient locks = LockProviders.open(server.jdbcUrl("mysql", parameters));
+        try (LockClient locks = LockProviders.open(server.jdbcUrl("mysql", parameters + "&lease-table=false"));
                 Lease lease = locks.acquire(LockRequest.of("by-url"))) {
             assertThat(server.queryOne("SELECT CONNECTION_TYPE FROM performance_schema.threads WHERE PROCESSLIST_ID="
                             + server.holder(lease.name())))
@@ -56,7 +56,7 @@ class MySqlDeploymentIT {
     @Test
     @Tag("full")
     void closedClientLeavesNoReferenceToItsClassLoader() throws Exception {
-        String uri = TestServer.shared().uri();
+        String uri = TestServer.shared().namedLocksUri();
         WeakReference<ClassLoader> undeployed =
                 Background.start(() -> deployAndRun(uri)).get(60, TimeUnit.SECONDS);
         Wait.until("the class loader is collected", () -> {

@@ -14,7 +14,7 @@ class MySqlHolderScenariosIT {
     void holderSurvives(HolderScenario scenario) throws Exception {
         // A server of its own, because other tests count locks and sessions.
         try (TestServer server = TestServer.with()) {
-            scenario.assertSurvived(server.uri());
+            scenario.assertSurvived(server.namedLocksUri());
         }
     }
 
@@ -22,7 +22,7 @@ class MySqlHolderScenariosIT {
     @EnumSource
     void holderSurvivesOnTheLeaseTable(HolderScenario scenario) throws Exception {
         try (TestServer server = TestServer.with()) {
-            scenario.assertSurvived(server.uri() + "?lease-table=true");
+            scenario.assertSurvived(server.uri());
         }
     }
 }

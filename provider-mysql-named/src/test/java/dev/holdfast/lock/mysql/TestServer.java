@@ -134,6 +134,7 @@ public final class TestServer implements AutoCloseable {
     public void createLeaseTables() throws SQLException {
         run("DROP TABLE IF EXISTS holdfast_token");
         Clients.open(options().option("lease-table", "true")).close();
+        resetCounters(0);
     }
 
     /** Starts the counters again at this value, as if they had never followed the clock. */
@@ -149,16 +150,26 @@ public final class TestServer implements AutoCloseable {
         return node.published();
     }
 
+    /** Returns the options of a client on named locks. */
     public LockOptions.Builder options() {
         return options(address());
     }
 
     public static LockOptions.Builder options(InetSocketAddress at) {
+        return defaultOptions(at).option("lease-table", "false");
+    }
+
+    /** Returns the options of a client that states no mode. */
+    public static LockOptions.Builder defaultOptions(InetSocketAddress at) {
         return LockOptions.builder("mysql")
                 .host(at.getHostString(), at.getPort())
                 .user("root")
                 .password(PASSWORD)
                 .path(SCHEMA);
+    }
+
+    public String namedLocksUri() {
+        return uri() + "?lease-table=false";
     }
 
     public String uri() {

@@ -87,7 +87,7 @@ final class BarChart {
                 "note",
                 MARGIN,
                 chart.bottom + 62,
-                "Each free lock has a new name. Spring Integration on SQL polls a busy lock every 100 ms. MySQL table is Holdfast with lease-table=true.");
+                "Each free lock has a new name. Spring Integration on SQL polls a busy lock every 100 ms. MySQL named is Holdfast with lease-table=false.");
         chart.text("note", MARGIN, chart.bottom + 80, machine);
         return String.format(Locale.ROOT, """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %1$d %2$d" width="%1$d" role="img" aria-label="%3$s">

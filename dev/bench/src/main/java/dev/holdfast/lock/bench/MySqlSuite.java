@@ -19,9 +19,10 @@ import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 
 /** Compares Holdfast with a minimal token lock, bare named locks, Spring Integration and ShedLock on one MySQL server. */
 final class MySqlSuite implements Suite {
-    private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of("lease-table", "false"));
-    private static final Peer LEASE_TABLE =
-            Peer.holdfast("Holdfast, `lease-table=true`", Map.of("lease-table", "true"));
+    // The modes share a schema, so even the default must be stated.
+    private static final Peer HOLDFAST = Peer.holdfast("Holdfast", Map.of("lease-table", "true"));
+    private static final Peer NAMED_LOCKS =
+            Peer.holdfast("Holdfast, `lease-table=false`", Map.of("lease-table", "false"));
     private static final Peer WITHOUT_TOKENS =
             Peer.holdfast("Holdfast, `fencing=none`", Map.of("lease-table", "false", "fencing", "none"));
 
@@ -72,7 +73,7 @@ final class MySqlSuite implements Suite {
 
     @Override
     public List<Peer> killedHolders() {
-        return List.of(HOLDFAST, LEASE_TABLE, SHEDLOCK, GET_LOCK);
+        return List.of(HOLDFAST, NAMED_LOCKS, SHEDLOCK, GET_LOCK);
     }
 
     @Override
@@ -80,8 +81,8 @@ final class MySqlSuite implements Suite {
         return List.of(
                 new Library("MySQL", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK, holdfast()),
                 new Library("MySQL", "Spring Integration", "spring-integration-jdbc", SPRING, holdfast()),
-                new Library("MySQL table", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK, LEASE_TABLE),
-                new Library("MySQL table", "Spring Integration", "spring-integration-jdbc", SPRING, LEASE_TABLE));
+                new Library("MySQL named", "ShedLock", "shedlock-provider-jdbc-template", SHEDLOCK, NAMED_LOCKS),
+                new Library("MySQL named", "Spring Integration", "spring-integration-jdbc", SPRING, NAMED_LOCKS));
     }
 
     @Override
@@ -113,11 +114,13 @@ final class MySqlSuite implements Suite {
     /** Creates the tables that the other libraries need. */
     @Override
     public ServerStats prepare(LockOptions servers) throws SQLException {
-        // Both modes share the schema, and a lease client would not create its tables after the first named lock.
         LockProviders.open(servers.toBuilder().option("lease-table", "true").build())
                 .close();
         Connection admin = source(servers).getConnection();
         try (Statement statement = admin.createStatement()) {
+            // Named locks would not create their table beside the lease table.
+            statement.execute("CREATE TABLE IF NOT EXISTS holdfast_token (slot TINYINT UNSIGNED NOT NULL PRIMARY KEY,"
+                    + " token BIGINT NOT NULL)");
             statement.execute("CREATE TABLE IF NOT EXISTS INT_LOCK (LOCK_KEY CHAR(36) NOT NULL, REGION VARCHAR(100)"
                     + " NOT NULL, CLIENT_ID CHAR(36), CREATED_DATE DATETIME(6) NOT NULL, EXPIRED_AFTER DATETIME(6)"
                     + " NOT NULL, PRIMARY KEY (LOCK_KEY, REGION))");

@@ -175,10 +175,8 @@ abstract class CommitCheckContract extends TwoInstances {
                 "The provider refuses a pool with the PostgreSQL driver of Spring Boot 3.2");
         LockProvider onPool = mysql ? MySqlLockProvider.on(app.source) : PostgresLockProvider.on(app.source);
         LockProvider ownConnections = mysql ? new MySqlLockProvider() : new PostgresLockProvider();
-        assertThat(renewsOnSharedPool(onPool, mysql ? "mysql:?lease-table=true" : "postgresql:"))
-                .isTrue();
-        assertThat(renewsOnSharedPool(ownConnections, jdbcUrl + (mysql ? "&lease-table=true" : "")))
-                .isFalse();
+        assertThat(renewsOnSharedPool(onPool, mysql ? "mysql:" : "postgresql:")).isTrue();
+        assertThat(renewsOnSharedPool(ownConnections, jdbcUrl)).isFalse();
     }
 
     private static boolean renewsOnSharedPool(LockProvider provider, String uri) throws BackendException {

@@ -27,7 +27,7 @@ class SilentLockServerIT {
     private static Node start(String backend) {
         return switch (backend) {
             case "redis" -> Servers.redis(1).nodes().get(0);
-            case "mysql" -> SqlServers.mysql("test", "shop");
+            case "mysql", "mysql-named" -> SqlServers.mysql("test", "shop");
             default -> SqlServers.postgres("test");
         };
     }
@@ -37,12 +37,13 @@ class SilentLockServerIT {
         return switch (backend) {
             case "redis" -> "redis://" + address;
             case "mysql" -> "mysql://root:test@" + address + "/shop";
+            case "mysql-named" -> uri("mysql", server) + "?lease-table=false";
             default -> "postgresql://postgres:test@" + address + "/postgres";
         };
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"redis", "mysql", "postgresql"})
+    @ValueSource(strings = {"redis", "mysql", "mysql-named", "postgresql"})
     void aJobCommitsEachOfItsTransactionsAndKeepsItsLocks(String backend) throws Exception {
         List<String> names = IntStream.range(0, 20).mapToObj(i -> "item" + i).toList();
         try (Node server = start(backend);

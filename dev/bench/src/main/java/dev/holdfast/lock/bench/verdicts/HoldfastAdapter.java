@@ -41,7 +41,7 @@ final class HoldfastAdapter implements LockAdapter {
         return switch (scheme) {
             case "postgresql" -> "postgresql://postgres:" + Server.PASSWORD + "@" + hosts + "/postgres";
             case "mysql" -> "mysql://root:" + Server.PASSWORD + "@" + hosts + "/app";
-            case "mysql-table" -> uri(hosts, "mysql") + "?lease-table=true";
+            case "mysql-named" -> uri(hosts, "mysql") + "?lease-table=false";
             case "zookeeper" -> "zookeeper://" + hosts + "?session-timeout=" + Subject.SESSION.toSeconds() + "s";
             // A node does not vote for max-lease after each start, so the default would stall the checks.
             case "redlock" -> "redlock://" + hosts + "?max-lease=" + Subject.WATCHDOG.toSeconds() + "s";
@@ -68,7 +68,7 @@ final class HoldfastAdapter implements LockAdapter {
         Optional<Lease> granted = client.tryAcquire(
                 switch (scheme) {
                     case "zookeeper" -> request;
-                    case "etcd", "redlock", "mysql" -> request.lease(lease);
+                    case "etcd", "redlock", "mysql-named" -> request.lease(lease);
                     default -> request.fixedLease(lease);
                 });
         granted.ifPresent(held -> leases.put(owner, held));

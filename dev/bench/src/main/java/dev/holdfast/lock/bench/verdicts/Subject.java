@@ -51,7 +51,13 @@ record Subject(
             RedissonWatchdogAdapter.class,
             RedissonWatchdogAdapter.DEFAULT_LEASE.toString());
 
-    private static final Subject HOLDFAST_MYSQL = holdfast("holdfast-mysql", Server.MYSQL);
+    private static final Subject HOLDFAST_NAMED_LOCKS = of(
+            "holdfast-mysql-named",
+            "Holdfast `lease-table=false`",
+            "holdfast-lock-api",
+            Server.MYSQL,
+            HoldfastAdapter.class,
+            "mysql-named");
     private static final Subject HOLDFAST_REDLOCK = of(
             "holdfast-redlock",
             "Holdfast Redlock",
@@ -107,14 +113,8 @@ record Subject(
                     Server.POSTGRESQL,
                     SpringIntegrationAdapter.class),
             holdfast("holdfast-postgresql", Server.POSTGRESQL),
-            HOLDFAST_MYSQL,
-            of(
-                    "holdfast-mysql-table",
-                    "Holdfast `lease-table=true` (fixed lease)",
-                    "holdfast-lock-api",
-                    Server.MYSQL,
-                    HoldfastAdapter.class,
-                    "mysql-table"),
+            holdfast("holdfast-mysql", Server.MYSQL),
+            HOLDFAST_NAMED_LOCKS,
             holdfast("holdfast-mongodb", Server.MONGODB),
             of("curator", "Curator", "curator-framework", Server.ZOOKEEPER, CuratorAdapter.class),
             holdfast("holdfast-zookeeper", Server.ZOOKEEPER),
@@ -162,7 +162,7 @@ record Subject(
     }
 
     private static Subject holdfast(String name, Server server) {
-        boolean fixed = server == Server.REDIS || server == Server.POSTGRESQL || server == Server.MONGODB;
+        boolean fixed = server != Server.ZOOKEEPER && server != Server.ETCD;
         return of(
                 name,
                 fixed ? "Holdfast (fixed lease)" : "Holdfast",
@@ -235,7 +235,7 @@ record Subject(
                 System.setProperty("holdfast.tck.only", "G1_underConnectionReset,G1_underConnectionResetAtEachRequest");
                 return tck.watchdog(RedissonWatchdogAdapter.DEFAULT_LEASE).verify();
             }
-            boolean session = server == Server.ZOOKEEPER || server == Server.ETCD || equals(HOLDFAST_MYSQL);
+            boolean session = server == Server.ZOOKEEPER || server == Server.ETCD || equals(HOLDFAST_NAMED_LOCKS);
             return (session ? tck.session(SESSION) : tck).verify();
         }
     }

@@ -59,7 +59,7 @@ class VerdictsIT {
     @Test
     @Timeout(900)
     void theLeaseTableFailsOnlyForTheServersClock() throws Exception {
-        Subject subject = Subject.named("holdfast-mysql-table");
+        Subject subject = Subject.named("holdfast-mysql");
         Path target = Path.of("target");
         assertThat(Verdicts.run(subject, target)).isTrue();
 

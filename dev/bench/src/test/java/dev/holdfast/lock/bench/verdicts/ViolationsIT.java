@@ -248,7 +248,7 @@ class ViolationsIT {
                 "holdfast-redis",
                 "shedlock-jdbc",
                 "holdfast-postgresql",
-                "holdfast-mysql-table",
+                "holdfast-mysql",
                 "holdfast-mongodb"
             })
     void serverClockJumpEndsALeaseEarly(String lock) throws Exception {
@@ -291,7 +291,7 @@ class ViolationsIT {
         if (fault.equals("power loss")) {
             Machine.assumeInjectable(Fault.POWER_LOSS);
         }
-        Subject subject = Subject.named("holdfast-mysql");
+        Subject subject = Subject.named("holdfast-mysql-named");
         Node server = closeLater(Server.MYSQL.start(1)).nodes().get(0);
         DelayingProxy proxy = closeLater(new DelayingProxy(server.address()));
         LockAdapter holder = open(subject, List.of(proxy.address()));

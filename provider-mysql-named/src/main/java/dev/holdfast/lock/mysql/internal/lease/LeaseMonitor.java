@@ -49,6 +49,11 @@ final class LeaseMonitor {
     /** Throws unless a new session may be used for leases. */
     void admit(LeaseSession session) throws SQLException {
         schema.requireSame(session);
+        // The remedies of the other checks are wrong for a client that belongs to named locks.
+        if (server.isEmpty() && !settings.statesMode() && !session.schema().isEmpty()) {
+            LeaseSchema.requireNoNamedLocks(session.statement());
+        }
+        session.requireRowLog();
         if (outdated || !session.server().equals(server)) {
             probe(session);
             outdated = false;

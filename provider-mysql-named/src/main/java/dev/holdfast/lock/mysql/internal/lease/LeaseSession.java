@@ -33,6 +33,7 @@ final class LeaseSession implements SqlSession {
     private final Statement statement;
     private final MySqlDialect dialect;
     private final String schema;
+    private final boolean logsStatements;
     private final boolean galera;
     private final String server;
     private final String setVariables;
@@ -58,11 +59,7 @@ final class LeaseSession implements SqlSession {
         Map<String, String> variables = MySqlProbe.readVariables(statement, SHOW_VARIABLES);
         String version = variables.getOrDefault("version", "");
         dialect = MySqlDialect.of(version);
-        // The statements fail on a read-only server, so a replica must receive their rows instead of their text.
-        if ("ON".equals(variables.get("log_bin")) && "STATEMENT".equals(variables.get("binlog_format"))) {
-            throw MySqlErrors.unusable(
-                    "binlog_format is STATEMENT, which cannot replicate the lease table; set it to ROW or MIXED");
-        }
+        logsStatements = "ON".equals(variables.get("log_bin")) && "STATEMENT".equals(variables.get("binlog_format"));
         galera = MySqlProbe.isGalera(variables);
         server = galera ? "Galera" : MySqlProbe.serverUuid(variables);
 
@@ -88,6 +85,14 @@ final class LeaseSession implements SqlSession {
     /** Sets the session's variables. From then on, a Galera node that is behind delays every query. */
     void configure() throws SQLException {
         statement.execute(setVariables);
+    }
+
+    /** The statements fail on a read-only server, so a replica must receive their rows instead of their text. */
+    void requireRowLog() throws SQLException {
+        if (logsStatements) {
+            throw MySqlErrors.unusable(
+                    "binlog_format is STATEMENT, which cannot replicate the lease table; set it to ROW or MIXED");
+        }
     }
 
     private static String setStatement(Map<String, String> variables) {

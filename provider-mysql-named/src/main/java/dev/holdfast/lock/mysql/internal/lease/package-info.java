@@ -1,5 +1,5 @@
 /**
- * Leases in a table of MySQL, MariaDB or Galera, for the option {@code lease-table=true}. This package is not API.
+ * Leases in a table of MySQL, MariaDB or Galera, which is the default mode. This package is not API.
  *
  * <p>Each lock name has one row with its owner, its expiry and its latest token. Every change is one statement that
  * commits by itself, so a lease depends on no connection. Waiters poll.

@@ -243,9 +243,10 @@ final class MySqlCounter {
         }
         String fromClock = "GREATEST(" + last + "+1," + NOW_MICROS + ")";
         // A promoted replica can seem durable but lack the latest tokens, so a large counter keeps following the clock.
+        // An unused counter starts there, because it may replace one whose tokens are stored.
         return monitor.assessment().mayLoseTokens()
                 ? fromClock
-                : "IF(" + last + "<" + MIN_CLOCK_TOKEN + "," + last + "+1," + fromClock + ")";
+                : "IF(" + last + ">0 AND " + last + "<" + MIN_CLOCK_TOKEN + "," + last + "+1," + fromClock + ")";
     }
 
     /** Raises every slot to at least the floor in one statement, and returns how many slots were below it. */

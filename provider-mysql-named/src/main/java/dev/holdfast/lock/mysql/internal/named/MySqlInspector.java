@@ -143,7 +143,7 @@ final class MySqlInspector implements Inspection {
             throw new BackendException(
                     BackendException.Kind.REFUSED,
                     "MySQL's named locks identify a holder only by its connection; to revoke by Lease.id(), follow"
-                            + " \"From named locks to the lease table\" in docs/migration.md",
+                            + " \"Changing MySQL's mode\" in docs/migration.md",
                     null);
         }
     }

@@ -51,7 +51,7 @@ public final class MySqlErrors {
     private static final Set<Integer> ACCESS_DENIED = Set.of(1044, 1142, 1143);
 
     private static final String SESSION_COUNT =
-            ", or lower the options sessions and waiting-sessions (with lease-table=true: connections)";
+            ", or lower the option connections (with named locks: sessions and waiting-sessions)";
 
     /**
      * Temporary states, at login or in a statement. A failed acquire releases its locks, so a retry is always safe.
@@ -107,6 +107,12 @@ public final class MySqlErrors {
     /** With TLS 1.3 the server checks the client's certificate after the client has finished its handshake. */
     private static final String CERTIFICATE_HINT =
             "; a server that rejects a client certificate may just close the connection: check tls-cert";
+
+    private static final String KEY_STORE_REJECTED = "; the server may have rejected the certificate in"
+            + " javax.net.ssl.keyStore; to present none, set tls=true&tls-ca=FILE";
+
+    private static final String KEY_STORE_UNUSED =
+            ". To log in with the certificate in javax.net.ssl.keyStore, set ssl-mode=required";
 
     private static final String NAME_HINT =
             "; connect to a name in the certificate, or set tls-verify-host=false if tls-ca signs only this server";
@@ -233,10 +239,24 @@ public final class MySqlErrors {
             return new BackendException(Kind.REFUSED, server + ": the TLS handshake failed: " + cause + hint, e);
         }
         if (endsSession(e)) {
-            String hint = tls && !isCausedBy(e, ConnectException.class) ? CERTIFICATE_HINT : "";
+            String hint = isCausedBy(e, ConnectException.class) ? "" : certificateHint(tls, mode);
             return new BackendException(Kind.UNAVAILABLE, server + " cannot be reached: " + rootMessage(e) + hint, e);
         }
-        return serverError(server, "login", e);
+        BackendException failure = serverError(server, "login", e);
+        return isLoginRejected(e) && mode == MySqlSettings.SslMode.PREFERRED && hasKeyStore()
+                ? new BackendException(failure.kind(), failure.getMessage() + KEY_STORE_UNUSED, e)
+                : failure;
+    }
+
+    private static String certificateHint(boolean tls, MySqlSettings.SslMode mode) {
+        if (tls) {
+            return CERTIFICATE_HINT;
+        }
+        return mode.requiresTls() && hasKeyStore() ? KEY_STORE_REJECTED : "";
+    }
+
+    private static boolean hasKeyStore() {
+        return System.getProperty("javax.net.ssl.keyStore") != null;
     }
 
     private static String handshakeRemedy(String cause, boolean tls, MySqlSettings.SslMode mode) {

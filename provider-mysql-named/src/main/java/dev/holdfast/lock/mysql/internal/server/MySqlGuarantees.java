@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 /** Derives from a {@link MySqlProbe} whether a server may be used for locks, and which guarantees hold on it. */
 public final class MySqlGuarantees {
     /** The guarantees of named locks on a fully suitable server. */
-    public static final LockGuarantees DECLARED = LockGuarantees.builder()
+    public static final LockGuarantees NAMED_LOCKS = LockGuarantees.builder()
             .scope(Scope.SERVER)
             .exclusion(
                     Fault.CLIENT_CRASH,
@@ -61,12 +61,12 @@ public final class MySqlGuarantees {
             .build();
 
     /** The guarantees of the lease table. Its leases outlast connections, and expire by the server's wall clock. */
-    public static final LockGuarantees LEASE_TABLE = DECLARED.toBuilder()
-            .exclusion(DECLARED.tokenOrder().toArray(Fault[]::new))
+    public static final LockGuarantees LEASE_TABLE = NAMED_LOCKS.toBuilder()
+            .exclusion(NAMED_LOCKS.tokenOrder().toArray(Fault[]::new))
             .without(Property.EXCLUSION, Fault.CLOCK_JUMP)
             .hold(HoldModel.LEASE)
             .waiting(Waiting.POLLED)
-            .needs(DECLARED.needs().stream()
+            .needs(NAMED_LOCKS.needs().stream()
                     .filter(need -> !need.startsWith("fencing="))
                     .toArray(String[]::new))
             .build();
@@ -120,8 +120,8 @@ public final class MySqlGuarantees {
         this.probe = probe;
         this.history = history;
         this.settings = settings;
-        this.claims =
-                (settings.usesLeaseTable() ? LEASE_TABLE : DECLARED).toBuilder().needs();
+        this.claims = (settings.usesLeaseTable() ? LEASE_TABLE : NAMED_LOCKS)
+                .toBuilder().needs();
         this.stored = settings.usesLeaseTable() ? "leases and tokens" : "tokens";
     }
 
@@ -139,15 +139,12 @@ public final class MySqlGuarantees {
         }
         if (!settings.assumes(Assumption.ONE_WRITER)) {
             String remedy = MySqlProbe.isGalera(probe.variables()) && !settings.usesLeaseTable()
-                    ? "stop all clients, and then start them with lease-table=true"
+                    ? "move to the lease table, as docs/migration.md describes"
                     : "connect to a single primary";
             otherWriters(probe, settings).ifPresent(cause -> problems.add(cause + local + remedy + ONE_WRITER_REMEDY));
         }
         if (settings.fencing() && probe.schema().isEmpty()) {
-            problems.add(
-                    settings.usesLeaseTable()
-                            ? "there is no schema for the lease table; select one in the data source"
-                            : "there is no schema for the token counter; select one in the data source");
+            problems.add("there is no schema for Holdfast's tables; select one in the data source");
         }
         return problems;
     }

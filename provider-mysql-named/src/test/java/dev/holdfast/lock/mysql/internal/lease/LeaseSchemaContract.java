@@ -2,7 +2,6 @@ package dev.holdfast.lock.mysql.internal.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
@@ -12,7 +11,6 @@ import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockStatus;
 import dev.holdfast.lock.ReleaseOutcome;
-import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
@@ -22,7 +20,6 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -223,61 +220,6 @@ abstract class LeaseSchemaContract extends LeaseTableFixture {
                             .isEmpty());
             admin.commit();
             assertThat(token.join()).isEqualTo(501);
-        }
-    }
-
-    @Test
-    void aClientThatStatesNoModeRefusesTheLeaseTablesSchema() throws Exception {
-        open().close();
-
-        assertThatThrownBy(() -> Clients.open(server.options()))
-                .isInstanceOf(LockConfigurationException.class)
-                .hasMessageContainingAll("holdfast_lease", "lease-table=true", "lease-table=false");
-        assertThat(server.query("SHOW TABLES LIKE 'holdfast_token'")).isEmpty();
-    }
-
-    @Test
-    void theTablesAreNotCreatedBesideThoseOfNamedLocks() throws Exception {
-        Clients.open(server.options()).close();
-
-        assertThatThrownBy(this::open)
-                .isInstanceOf(LockConfigurationException.class)
-                .hasMessageContainingAll("holdfast_token", "docs/migration.md");
-        assertThatThrownBy(() -> {
-                    try (LockClient lazy = open(server.options().option("create-table", "lazy"))) {
-                        tokenOf(lazy, JOB);
-                    }
-                })
-                .hasMessageContaining("holdfast_token");
-        assertThat(server.query("SHOW TABLES LIKE 'holdfast_lease%'")).isEmpty();
-    }
-
-    @Test
-    void clientsThatStateTheirModesShareASchemaDuringAMigration() throws Exception {
-        open().close();
-
-        try (LockClient named = Clients.open(server.options().option("lease-table", "false"));
-                LockClient table = open()) {
-            named.run(
-                    JOB,
-                    old -> table.run(
-                            JOB,
-                            next -> assertThat(old.isHeld() && next.isHeld()).isTrue()));
-        }
-    }
-
-    @Test
-    @Tag("full")
-    void aRunningClientThatStatesNoModeStopsGrantingWhenTheTableAppears() throws Exception {
-        try (LockClient named = Clients.open(server.options());
-                Lease held = named.acquire(LockRequest.of("held"))) {
-            server.run("CREATE TABLE holdfast_lease (id INT PRIMARY KEY)");
-
-            Wait.until(
-                    "the client refuses",
-                    () -> catchThrowable(() -> tokenOf(named, JOB)) instanceof LockRefusedException);
-
-            assertThat(held.release()).isEqualTo(ReleaseOutcome.RELEASED);
         }
     }
 }

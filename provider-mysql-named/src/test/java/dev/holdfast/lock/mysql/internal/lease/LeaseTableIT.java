@@ -26,6 +26,13 @@ class LeaseTableIT {
     }
 
     @Nested
+    class Modes extends ModesContract {
+        Modes() {
+            super(TestServer.shared());
+        }
+    }
+
+    @Nested
     class Connections extends LeaseConnectionsContract {
         Connections() {
             super(TestServer.shared(), "mysql");

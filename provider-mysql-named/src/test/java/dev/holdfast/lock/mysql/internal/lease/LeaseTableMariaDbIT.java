@@ -4,14 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.LockUnavailableException;
+import dev.holdfast.lock.mysql.Clients;
+import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
@@ -58,6 +62,22 @@ class LeaseTableMariaDbIT {
             assertThatThrownBy(() ->
                             open(TestServer.dataSource(server.address(), "&sessionVariables=binlog_format=STATEMENT")))
                     .hasMessageContainingAll("binlog_format is STATEMENT", "ROW or MIXED");
+        }
+    }
+
+    @Nested
+    class Modes extends ModesContract {
+        Modes() {
+            super(SERVER);
+        }
+
+        @Test
+        void theModeIsCheckedBeforeTheFormatOfTheLog() throws Exception {
+            Clients.open(server.options()).close();
+            DataSource source = TestServer.dataSource(server.address(), "&sessionVariables=binlog_format=STATEMENT");
+
+            assertThatThrownBy(() -> LockClient.open(MySqlLockProvider.on(source), LockOptions.parse("mysql:")))
+                    .hasMessageContaining("set lease-table=false");
         }
     }
 

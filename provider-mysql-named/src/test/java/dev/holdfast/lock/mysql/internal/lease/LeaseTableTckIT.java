@@ -8,6 +8,6 @@ import dev.holdfast.lock.tck.LockProviderTck;
 class LeaseTableTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {
-        return new LeaseTableHarness("lease-table", TestServer.withClock("--max-connections=1000"));
+        return new LeaseTableHarness("default", TestServer.withClock("--max-connections=1000"));
     }
 }

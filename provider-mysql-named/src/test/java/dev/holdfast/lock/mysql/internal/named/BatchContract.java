@@ -60,7 +60,7 @@ abstract class BatchContract {
     BatchContract(TestServer server, Driver driver) throws Exception {
         this.server = server;
         this.link = Link.to(server::address);
-        LockOptions options = LockOptions.builder("mysql")
+        LockOptions options = Clients.namedLocks()
                 .option("sessions", "1")
                 .option("waiting-sessions", "3")
                 .option("operation-timeout", "20s")

@@ -97,8 +97,10 @@ class MariaDbIT {
 
     private static LockClient openWith(String connections) throws SQLException {
         return switch (connections) {
-            case "uri" -> LockProviders.open(SERVER.uri().replace("mysql:", "mariadb:"), Require.correctness());
-            case "jdbc-url" -> LockProviders.open(SERVER.jdbcUrl("mariadb", ""), Require.correctness());
+            case "uri" ->
+                LockProviders.open(SERVER.namedLocksUri().replace("mysql:", "mariadb:"), Require.correctness());
+            case "jdbc-url" ->
+                LockProviders.open(SERVER.jdbcUrl("mariadb", "&lease-table=false"), Require.correctness());
             case "connector-j" -> open(SERVER.dataSource());
             default -> open(new MariaDbDataSource(SERVER.jdbcUrl("mariadb", "")));
         };

@@ -116,10 +116,11 @@ class MySqlCounterIT {
     }
 
     @Test
-    void tokensFollowTheServerClockOnlyWhereTheyAreNotDurable() throws Exception {
-        assertThat(nextToken(options())).isOne();
+    void smallCountersFollowTheServerClockOnlyWhereTheyAreNotDurable() throws Exception {
+        assertThat(nextToken(options().option("tokens", "counter"))).isOne();
+        assertThat(nextToken(options())).isEqualTo(2);
         server.run("SET GLOBAL innodb_flush_log_at_trx_commit=2");
-        assertThat(nextToken(options().option("tokens", "counter"))).isEqualTo(2);
+        assertThat(nextToken(options().option("tokens", "counter"))).isEqualTo(3);
 
         long before = server.queryNumber("SELECT UNIX_TIMESTAMP()") * 1_000_000;
         long fromClock = nextToken(options());
@@ -166,7 +167,7 @@ class MySqlCounterIT {
             statement.execute("LOCK TABLES counters.holdfast_token READ");
             try (LockClient client = open(options().option("operation-timeout", "500ms"))) {
                 statement.execute("UNLOCK TABLES");
-                assertThat(client.acquire(request("token")).token()).isOne();
+                assertThat(client.acquire(request("token")).token()).isPositive();
             }
         }
     }
@@ -189,10 +190,10 @@ class MySqlCounterIT {
     }
 
     @Test
-    void droppedTableIsCreatedAgain() throws Exception {
-        assertThat(nextToken(options())).isPositive();
+    void droppedTableIsCreatedAgainAndItsTokensStillRise() throws Exception {
+        long earlier = nextToken(options());
         server.run("DROP TABLE counters.holdfast_token");
-        assertThat(nextToken(options())).isPositive();
+        assertThat(nextToken(options())).isGreaterThan(earlier);
         assertThat(server.queryNumber("SELECT COUNT(*) FROM counters.holdfast_token"))
                 .isEqualTo(64);
     }
@@ -203,7 +204,7 @@ class MySqlCounterIT {
             assertThat(client.inspect("token").orElseThrow().holder()).isEmpty();
             assertThat(client.guarantees().fencing()).isEqualTo(Fencing.DURABLE);
             assertThat(server.query("SHOW TABLES IN counters")).isEmpty();
-            assertThat(client.acquire(request("token")).token()).isOne();
+            assertThat(client.acquire(request("token")).token()).isPositive();
         }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.mysql.cj.jdbc.MysqlDataSource;
 import dev.holdfast.lock.LockOptions;
+import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.spi.AcquireResult;
@@ -44,7 +45,7 @@ class MySqlFailedGrantIT {
         source.setUser("rationed");
         source.setPassword("rationed");
         LockOptions options =
-                LockOptions.builder("mysql").option("operation-timeout", "20s").build();
+                Clients.namedLocks().option("operation-timeout", "20s").build();
         // Without timers, the client does not close the session merely because it is idle.
         LockBackend backend = MySqlLockProvider.on(source).open(options, new ManualTimers());
         try (Connection sameUser = source.getConnection();

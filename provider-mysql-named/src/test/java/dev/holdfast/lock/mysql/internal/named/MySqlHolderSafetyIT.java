@@ -88,7 +88,7 @@ class MySqlHolderSafetyIT {
     }
 
     private LockBackend open() throws BackendException {
-        LockOptions options = LockOptions.builder("mysql")
+        LockOptions options = Clients.namedLocks()
                 .option("sessions", "1")
                 .option("waiting-sessions", "1")
                 .option("operation-timeout", "60s")

@@ -9,6 +9,7 @@ import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.tck.internal.fixture.HostileNames;
@@ -74,7 +75,7 @@ class MySqlHostileNamesIT {
                 "(127.0.0.1,x",
                 "root:x@127.0.0.1",
                 "127.0.0.1\n")) {
-            LockOptions options = LockOptions.builder("mysql")
+            LockOptions options = Clients.namedLocks()
                     .host(host, server.address().getPort())
                     .user("root")
                     .password(TestServer.PASSWORD)

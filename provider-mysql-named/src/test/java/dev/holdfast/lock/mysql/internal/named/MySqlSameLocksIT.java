@@ -32,7 +32,8 @@ class MySqlSameLocksIT {
     void urlAndDataSourceAgreeOrTheDataSourceIsRefused() throws Exception {
         server.run("CREATE DATABASE `库`");
         try {
-            String url = server.jdbcUrl("mysql", "&characterEncoding=UTF-8").replace("/app?", "/%E5%BA%93?");
+            String url = server.jdbcUrl("mysql", "&characterEncoding=UTF-8&lease-table=false")
+                    .replace("/app?", "/%E5%BA%93?");
             MysqlDataSource source = new MysqlDataSource();
             source.setUrl(url);
             try (LockClient byUrl = LockProviders.open(url);
@@ -131,8 +132,8 @@ class MySqlSameLocksIT {
         public static void main(String[] arguments) throws Exception {
             Path hosts = Path.of(arguments[0]);
             Files.writeString(hosts, arguments[1] + " db.test\n");
-            try (LockClient client =
-                    LockProviders.open("mysql://root:" + TestServer.PASSWORD + "@db.test/app?fencing=none")) {
+            try (LockClient client = LockProviders.open(
+                    "mysql://root:" + TestServer.PASSWORD + "@db.test/app?lease-table=false&fencing=none")) {
                 Lease first = client.acquire(LockRequest.of("first"));
                 Files.writeString(hosts, arguments[2] + " db.test\n");
                 Lease second = client.acquire(LockRequest.of("second"));

@@ -177,7 +177,8 @@ class MySqlServerIT {
     @ParameterizedTest
     @ValueSource(strings = {"fencing=none", "fencing=counter", "require=correctness"})
     void briefReadOnlyPeriodIsRetriedWithinTheWait(String option) throws Exception {
-        try (LockClient a = LockClient.open(new MySqlLockProvider(), LockOptions.parse(SERVER.uri() + "?" + option))) {
+        try (LockClient a =
+                LockClient.open(new MySqlLockProvider(), LockOptions.parse(SERVER.namedLocksUri() + "&" + option))) {
             Lease earlier = a.acquire(LockRequest.of("earlier").lease(Duration.ofMinutes(10)));
             SERVER.run("SET GLOBAL super_read_only=ON");
             CompletableFuture<Lease> first =

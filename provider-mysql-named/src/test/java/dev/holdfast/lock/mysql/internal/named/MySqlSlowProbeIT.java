@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.Intercepted;
 import dev.holdfast.lock.mysql.Intercepted.AroundQuery;
 import dev.holdfast.lock.mysql.TestServer;
@@ -31,7 +32,7 @@ class MySqlSlowProbeIT {
     @BeforeEach
     void connect() throws Exception {
         LockOptions options =
-                LockOptions.builder("mysql").option("operation-timeout", "20s").build();
+                Clients.namedLocks().option("operation-timeout", "20s").build();
         AroundQuery once = query -> nextProbe.getAndSet(Callable::call).run(query);
         context = MySqlContext.create(
                 Intercepted.around(server.dataSource(), "SHOW GLOBAL VARIABLES", once),

@@ -8,6 +8,6 @@ import dev.holdfast.lock.tck.LockProviderTck;
 class MySqlTckIT extends LockProviderTck {
     @Override
     protected Harness harness() {
-        return new MySqlHarness("counter", "counter", TestServer.with("--max-connections=1000"));
+        return new MySqlHarness("named-locks", "counter", TestServer.with("--max-connections=1000"));
     }
 }

@@ -13,6 +13,7 @@ import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRefusedException;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.TestServer;
 import dev.holdfast.lock.tck.nodes.Link;
 import java.nio.file.Files;
@@ -157,7 +158,7 @@ abstract class RotationContract {
     }
 
     private static LockOptions.Builder supplied(Link link, AtomicReference<Credentials> login) {
-        return LockOptions.builder("mysql")
+        return Clients.namedLocks()
                 .host(link.address().getHostString(), link.address().getPort())
                 .path(TestServer.SCHEMA)
                 .credentials(login::get);

@@ -37,9 +37,9 @@ class JdbcParametersTest {
     @Test
     void credentialsComeFromTheParametersUnlessPassedSeparately() {
         LockOptions url = LockOptions.parse(
-                "jdbc:mysql://db/app?user=app&password=s3cret%21&useSSL=false&serverTimezone=UTC&sessions=2");
+                "jdbc:mysql://db/app?user=app&password=s3cret%21&useSSL=false&serverTimezone=UTC&connections=8");
         assertThat(read(url).credentials().current()).isEqualTo(new Credentials("app", "s3cret!"));
-        assertThat(read(url).sessions()).isEqualTo(2);
+        assertThat(read(url).leaseTable().orElseThrow().connections()).isEqualTo(8);
         MySqlSettings separate =
                 read(url.toBuilder().user("other").password("p").build());
         assertThat(separate.credentials().current()).isEqualTo(new Credentials("other", "p"));
@@ -47,7 +47,7 @@ class JdbcParametersTest {
 
     @ParameterizedTest
     @CsvSource({
-        "mysql, sessions=1, PREFERRED",
+        "mysql, connections=8, PREFERRED",
         "mysql, useSSL=true, REQUIRED",
         "jdbc:mysql, characterEncoding=utf8, PREFERRED",
         "jdbc:mysql, verifyServerCertificate=false, PREFERRED",
@@ -58,7 +58,7 @@ class JdbcParametersTest {
         "jdbc:mysql, useSSL=true&verifyServerCertificate=true, VERIFY_CA",
         "jdbc:mysql, useSSL=false&sslMode=VERIFY_IDENTITY, VERIFY_IDENTITY",
         "jdbc:mysql, sslMode=REQUIRED&tls=true, VERIFY_IDENTITY",
-        "jdbc:mariadb, sessions=1, PREFERRED",
+        "jdbc:mariadb, connections=8, PREFERRED",
         "jdbc:mariadb, sslMode=allow, VERIFY_IDENTITY",
         "jdbc:mariadb, deferCertificateValidation=true&sslMode=trust, REQUIRED",
         "jdbc:mariadb, useSsl=true, VERIFY_IDENTITY",

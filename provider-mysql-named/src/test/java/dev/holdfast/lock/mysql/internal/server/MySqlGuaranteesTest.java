@@ -31,8 +31,12 @@ class MySqlGuaranteesTest {
             "sync_binlog", "1",
             "log_bin", "ON");
 
+    /** Selects named locks, unless the query states a mode. */
     private static MySqlSettings settings(String query) {
-        return MySqlSettings.read(LockOptions.parse("mysql://app:secret@db/locks" + query));
+        LockOptions options = LockOptions.parse("mysql://app:secret@db/locks" + query);
+        String mode = options.option("lease-table").orElse("false");
+        return MySqlSettings.read(
+                options.toBuilder().option("lease-table", mode).build());
     }
 
     /** Returns the probe of a standalone server, with variables given as alternating names and values. */
@@ -295,7 +299,7 @@ class MySqlGuaranteesTest {
         assertThat(MySqlGuarantees.problems(galera, settings("")))
                 .singleElement()
                 .asString()
-                .containsSubsequence("stop all clients", "lease-table=true");
+                .containsSubsequence("the lease table", "docs/migration.md");
         assertThat(MySqlGuarantees.problems(probe("wsrep_on", "OFF", "wsrep_provider", "libgalera_smm.so"), table))
                 .hasSize(1);
         MySqlProbe group = probe("group_replication_group_name", "a", "group_replication_single_primary_mode", "OFF");
@@ -308,9 +312,9 @@ class MySqlGuaranteesTest {
     @Test
     void tableOfGuaranteesShowsBothModesAndItsJsonKeepsOneObjectPerProvider() {
         GuaranteeTable table = GuaranteeTable.declared(new MySqlLockProvider());
-        assertThat(table.text().get(0)).containsPattern("mysql +mysql lease-table");
+        assertThat(table.text().get(0)).containsPattern("mysql +mysql lease-table=false");
         assertThat(table.json().replaceAll("\\s", ""))
-                .containsSubsequence("\"hold\":\"CONNECTION\"", "\"modes\":[{", "\"option\":\"lease-table=true\"")
-                .containsOnlyOnce("\"hold\":\"LEASE\"");
+                .containsSubsequence("\"hold\":\"LEASE\"", "\"modes\":[{", "\"option\":\"lease-table=false\"")
+                .containsOnlyOnce("\"hold\":\"CONNECTION\"");
     }
 }

@@ -17,7 +17,7 @@ class MySqlSettingsTest {
         assertThat(settings.host()).isEqualTo("db");
         assertThat(settings.port()).isEqualTo(3306);
         assertThat(settings.schema()).isEqualTo("locks");
-        assertThat(settings.sessions()).isEqualTo(4);
+        assertThat(settings.usesLeaseTable()).isTrue();
         assertThat(settings.fencing()).isTrue();
         assertThat(settings.createTable()).isEqualTo(MySqlSettings.CreateTable.TRUE);
         assertThat(settings.tls()).isEmpty();
@@ -33,7 +33,7 @@ class MySqlSettingsTest {
                 .isInstanceOf(LockConfigurationException.class)
                 .hasMessageContaining("2 hosts")
                 .hasMessageContaining("the user is missing")
-                .hasMessageContaining("the schema for the token counter is missing")
+                .hasMessageContaining("the schema for Holdfast's tables is missing")
                 .hasMessageContaining("sessions")
                 .hasMessageContaining("expected counter or none")
                 .hasMessageContaining("expected clock or counter")
@@ -44,7 +44,7 @@ class MySqlSettingsTest {
 
     @Test
     void withoutTokensNoSchemaIsNeeded() {
-        assertThat(MySqlSettings.read(LockOptions.parse("mysql://app@db?fencing=none"))
+        assertThat(MySqlSettings.read(LockOptions.parse("mysql://app@db?lease-table=false&fencing=none"))
                         .schema())
                 .isEmpty();
     }
@@ -64,39 +64,46 @@ class MySqlSettingsTest {
                 .user("app")
                 .password("p")
                 .path("locks")
+                .option("lease-table", "false")
                 .option("sessions", "2")
                 .build();
         assertThat(code)
-                .hasToString(
-                        LockOptions.parse("mysql://app:p@db:1/locks?sessions=2").toString());
+                .hasToString(LockOptions.parse("mysql://app:p@db:1/locks?lease-table=false&sessions=2")
+                        .toString());
         assertThat(MySqlSettings.read(code).sessions()).isEqualTo(2);
         LockOptions wrong = LockOptions.builder("mysql")
                 .host("a", 0)
                 .host("b", 0)
-                .option("sessions", "0")
+                .option("connections", "0")
                 .option("nonsense", "1")
                 .build();
         assertThat(catchThrowableOfType(LockConfigurationException.class, () -> MySqlSettings.read(wrong))
                         .problems())
                 .isEqualTo(catchThrowableOfType(
                                 LockConfigurationException.class,
-                                () -> MySqlSettings.read(LockOptions.parse("mysql://a,b?sessions=0&nonsense=1")))
+                                () -> MySqlSettings.read(LockOptions.parse("mysql://a,b?connections=0&nonsense=1")))
                         .problems())
                 .hasSize(5);
     }
 
     @ParameterizedTest
     @CsvSource({
-        "db/app?poll-interval=1s, poll-interval applies only to the lease table",
-        "db/app?connections=8, connections applies only to the lease table",
-        "db/app?lease-table=true&fencing=none, remove fencing=none",
-        "db/app?lease-table=true&assume=lossless-failover, remove assume=lossless-failover",
-        "db?lease-table=true, the schema for the lease table is missing",
-        "'a,b/app?lease-table=true', name the primary or a proxy"
+        "db/app?lease-table=false&poll-interval=1s, poll-interval applies only to the lease table; remove it",
+        "db/app?lease-table=false&connections=8, connections applies only to the lease table; remove it",
+        "db/app?fencing=none, set lease-table=false",
+        "db?fencing=none, set lease-table=false",
+        "db/app?lease-table=true&fencing=none, set lease-table=false",
+        "db/app?assume=lossless-failover, set lease-table=false",
+        "db/app?sessions=2, set lease-table=false",
+        "db/app?waiting-sessions=2, set lease-table=false",
+        "db/app?lease-table=true&sessions=2, remove it"
     })
     void optionsMustFitTheMode(String rest, String problem) {
-        assertThatThrownBy(() -> MySqlSettings.read(LockOptions.parse("mysql://app@" + rest)))
-                .isInstanceOf(LockConfigurationException.class)
-                .hasMessageContaining(problem);
+        LockOptions options = LockOptions.parse("mysql://app@" + rest);
+        assertThat(catchThrowableOfType(LockConfigurationException.class, () -> MySqlSettings.read(options))
+                        .problems())
+                .singleElement()
+                .asString()
+                .endsWith(problem);
     }
 }
