@@ -61,6 +61,7 @@ class MigrationIT {
     void eachTickRunsOnceDuringAMoveFromNamedLocks() {
         // The first steps of the migration.
         var unused = leaseTable();
+        MySql.admin(server).execute("CREATE TABLE holdfast_token (slot TINYINT UNSIGNED PRIMARY KEY, token BIGINT)");
         deployTwice(() -> holdfast(MySql.uri(server.address()) + "?lease-table=false"));
     }
 
