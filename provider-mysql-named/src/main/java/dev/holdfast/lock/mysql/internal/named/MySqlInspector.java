@@ -142,8 +142,8 @@ final class MySqlInspector implements Inspection {
         if (!holder.startsWith(CONNECTION)) {
             throw new BackendException(
                     BackendException.Kind.REFUSED,
-                    "MySQL's named locks identify a holder only by its connection; to revoke by Lease.id(), follow"
-                            + " \"Changing MySQL's mode\" in docs/migration.md",
+                    "MySQL's named locks identify a holder only by its connection; to revoke by Lease.id(), move to"
+                            + " the lease table, as docs/migration.md describes",
                     null);
         }
     }

@@ -57,7 +57,7 @@ abstract class RotationContract {
     void newSessionsReadThePasswordFileAndOldOnesKeepTheirLocks(@TempDir Path dir) throws Exception {
         Path file = Files.writeString(dir.resolve("password"), "first-s3cret\n");
         try (LockClient client = LockProviders.open("jdbc:" + subprotocol + "://" + LockOptions.show(server.address())
-                        + "/app?user=blue&sessions=1&password-file=" + file);
+                        + "/app?user=blue&lease-table=false&sessions=1&password-file=" + file);
                 LockClient rival = open(server.options())) {
             Lease kept = client.acquire(patient("kept"));
             String connection = server.holder("kept");
