@@ -29,6 +29,14 @@ final class PostgresMaintenance {
 
     private static final String CLOCK = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint";
 
+    /**
+     * Draws a token, because the documented privileges do not allow reading the sequence. The first lock keeps a second
+     * client from drawing 2 and granting before the sequence is set. The second excludes other raises, but no grants.
+     */
+    private static final String START_TOKENS = """
+            SELECT pg_advisory_xact_lock(1752132708, 3), pg_advisory_xact_lock_shared(1752132708, 1);
+            SELECT CASE nextval('holdfast_tokens') WHEN 1 THEN setval('holdfast_tokens', %s) END""".formatted(CLOCK);
+
     private PostgresMaintenance() {}
 
     /**
@@ -50,6 +58,17 @@ final class PostgresMaintenance {
     static void raiseTokens(PostgresSession session, String schema, long floor, PostgresSettings settings)
             throws SQLException {
         session.update(schema, settings.commitSetting() + RAISE_TOKENS.formatted("?::bigint"), floor);
+    }
+
+    /** Returns the number of the sequence's file, which changes when the sequence is restarted or created again. */
+    static long sequenceFile(PostgresSession session, String schema) throws SQLException {
+        return session.query(schema, "SELECT pg_relation_filenode('holdfast_tokens')", row -> row.getLong(1))
+                .get(0);
+    }
+
+    /** Starts an unused sequence at the server's time, because it may replace one whose tokens are stored. */
+    static void startTokensAtClock(PostgresSession session, String schema) throws SQLException {
+        session.update(schema, COMMIT_LOCALLY + START_TOKENS);
     }
 
     /** Raises the sequence to the server's time in microseconds. Never lowers it. */

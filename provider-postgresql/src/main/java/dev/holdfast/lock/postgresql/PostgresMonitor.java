@@ -46,6 +46,8 @@ final class PostgresMonitor {
     private volatile boolean inUse;
     /** When a probe first found another database, if none has found the known one since. */
     private volatile @Nullable Long otherDatabaseSince;
+    /** The sequence's file at the latest probe, or 0. */
+    private volatile long sequenceFile;
 
     /** Probes the server for the first time, and starts probing in the background. */
     PostgresMonitor(JdbcWorkerPool workers, PostgresSettings settings, String server, TimeSource time)
@@ -159,17 +161,30 @@ final class PostgresMonitor {
         if (next.grantingProcess() == 0) {
             return next;
         }
-        // Fewer than a million tokens are drawn per second, so the time exceeds any tokens that the server has lost.
-        boolean raised = previous != null
-                && previous.mayLoseTokens()
-                && previous.grantingProcess() == next.grantingProcess()
-                && !previous.probe().database().differsFrom(next.probe().database());
-        if (settings.clockTokens() && next.mayLoseTokens() && !raised) {
-            PostgresMaintenance.raiseTokensToClock(session, next.schema());
+        if (settings.clockTokens()) {
+            keepTokensRising(session, previous, next);
         }
         // The first probe cleans up too, because a short-lived client makes no other.
         PostgresMaintenance.deleteExpiredRows(session, next.schema());
         return next;
+    }
+
+    /** Fewer than a million tokens are drawn per second, so the time exceeds any tokens that the server has lost. */
+    private void keepTokensRising(PostgresSession session, @Nullable Snapshot previous, Snapshot next)
+            throws SQLException {
+        boolean sameProcess = previous != null
+                && previous.grantingProcess() == next.grantingProcess()
+                && !previous.probe().database().differsFrom(next.probe().database());
+        boolean raised = sameProcess && previous != null && previous.mayLoseTokens();
+        long file = PostgresMaintenance.sequenceFile(session, next.schema());
+        // Running clients may have drawn from a restarted sequence already, so it need not be unused.
+        boolean restarted = sequenceFile != 0 && sequenceFile != file;
+        if (restarted || (next.mayLoseTokens() && !raised)) {
+            PostgresMaintenance.raiseTokensToClock(session, next.schema());
+        } else if (!sameProcess) {
+            PostgresMaintenance.startTokensAtClock(session, next.schema());
+        }
+        sequenceFile = file;
     }
 
     void close() {

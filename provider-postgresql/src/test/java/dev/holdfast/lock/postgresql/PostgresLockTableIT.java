@@ -37,7 +37,8 @@ class PostgresLockTableIT extends SchemaPerTest {
     /** Clients of different versions share these objects, so none of the literals may change. */
     @Test
     void storedLayoutIsPinned() throws Exception {
-        LockClient client = client(server.options().option("namespace", "team:app"));
+        LockClient client =
+                client(server.options().option("namespace", "team:app").option("tokens", "counter"));
         Lease lease = client.acquire(LockRequest.of("é\0"));
         assertThat(server.query(
                         "SELECT (namespace, encode(name, 'hex'), owner, token, expires_at - now() BETWEEN '10 s'"
@@ -114,7 +115,7 @@ class PostgresLockTableIT extends SchemaPerTest {
         List<Long> tokens = Collections.synchronizedList(new ArrayList<>());
         List<CompletableFuture<Boolean>> workers = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            LockClient client = client();
+            LockClient client = client(server.options().option("tokens", "counter"));
             workers.add(Background.start(() -> {
                 for (int round = 0; round < 30; round++) {
                     client.run(LOCK, lease -> tokens.add(lease.token()));
@@ -201,7 +202,7 @@ class PostgresLockTableIT extends SchemaPerTest {
                                 .isTrue());
         // Connections that are already open stay read-only. The client must replace them within its wait.
         server.run("ALTER DATABASE frozen RESET default_transaction_read_only");
-        assertThat(client.acquire(LOCK.waitUpTo(Duration.ofSeconds(10))).token())
-                .isEqualTo(1);
+        assertThat(client.acquire(LOCK.waitUpTo(Duration.ofSeconds(10))).isHeld())
+                .isTrue();
     }
 }

@@ -81,9 +81,10 @@ class PostgresReplicationIT {
     void backupsArchivingAndChangeCaptureAreAssumptions() throws Exception {
         TestServer server = closeLater(TestServer.start("wal_level=logical"));
         LockOptions.Builder options = plainRole(server).option("require", "correctness");
+        grant(backend(server.options().user("plain").password("x").option("tokens", "counter")), "counted");
         LockBackend running = backend(options);
         Hold held = grant(running, "held");
-        assertThat(held.token()).hasValue(1);
+        assertThat(held.token().orElseThrow()).isLessThan(CLOCK_TOKEN);
         assertThat(running.observed().assumptions()).isEmpty();
 
         server.run("SELECT pg_create_logical_replication_slot('changes', 'pgoutput')");

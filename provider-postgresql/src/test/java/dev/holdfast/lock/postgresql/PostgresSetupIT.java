@@ -61,9 +61,9 @@ class PostgresSetupIT extends SchemaPerTest {
                 "GRANT UPDATE, DELETE ON holdfast_locks TO " + schema, "GRANT UPDATE ON holdfast_tokens TO " + schema);
         LockClient client = client(role.option("create-table", "false"));
         assertThat(client.guarantees().safety()).isEqualTo(Safety.CORRECTNESS);
-        client.raiseTokensAbove(1000);
+        client.raiseTokensAbove(1L << 60);
         Lease lease = client.acquire(LOCK);
-        assertThat(lease.token()).isEqualTo(1001);
+        assertThat(lease.token()).isEqualTo((1L << 60) + 1);
         assertThat(client.revoke("x", lease.id())).isTrue();
     }
 
@@ -136,8 +136,9 @@ class PostgresSetupIT extends SchemaPerTest {
         assertThatThrownBy(this::client).hasMessageContaining("the lock table is in schema " + schema);
         assertThat(client(server.options().option("schema", schema)).revoke("x", held.id()))
                 .isTrue();
+        client(server.options().option("schema", schema)).acquire(LOCK);
         try (LockClient separate = TestServer.open(server.options().option("schema", "Other\"; --, x"))) {
-            assertThat(separate.acquire(LOCK).token()).isEqualTo(1);
+            assertThat(separate.acquire(LOCK).isHeld()).isTrue();
         }
         server.run("DROP SCHEMA " + other + " CASCADE");
     }

@@ -60,7 +60,7 @@ class PostgresSharedIT extends SchemaPerTest {
     @BeforeEach
     void open() throws Exception {
         // Without a listener, the backend's only signals are those that it raises itself.
-        backend = backend(server.options().option("listen", "false"));
+        backend = backend(server.options().option("listen", "false").option("tokens", "counter"));
         listener = transaction("LISTEN c");
         listener.commit();
     }
