@@ -20,7 +20,7 @@ import org.bson.Document;
  * <pre>
  * {_id: "NAMESPACE:NAME", token: 7, owner: "…", expiresAt: Date, renewals: 0}   a lock that is held until expiresAt
  * {_id: "NAMESPACE:NAME", token: 7}                                             a released lock
- * {_id: "NAMESPACE", floor: 1000}                                               the result of raising the tokens
+ * {_id: "NAMESPACE", floor: 1000}                                               which every new token exceeds
  * </pre>
  *
  * <p>Each change is atomic, because it affects one document. It counts only once a majority has journaled it, so every
@@ -29,6 +29,8 @@ import org.bson.Document;
  */
 final class LockCollection {
     static final String NAME = "holdfast_locks";
+
+    static final int BATCH_SIZE = 1000;
 
     private static final int DUPLICATE_KEY = 11000;
     private static final Document UNEXPIRED = Document.parse("{$gt: ['$expiresAt', '$$NOW']}");
@@ -136,6 +138,49 @@ final class LockCollection {
         write(database, findAndModify(new Document("_id", namespace), update).append("upsert", true));
     }
 
+    /** Raises the floor to the highest token of a free lock. Returns that token, or 0 if no lock is free. */
+    long raiseFloorOverFreeLocks(MongoDatabase database) {
+        Document highest = database.getCollection(NAME)
+                .find(freeLocks(idsAfter(""), Long.MAX_VALUE))
+                .sort(new Document("token", -1))
+                .first();
+        if (highest == null) {
+            return 0;
+        }
+        raiseFloor(database, number(highest, "token"));
+        return number(highest, "token");
+    }
+
+    /**
+     * Deletes a batch of the free locks whose names follow the given one, and whose tokens are at most the floor. Deletes
+     * nothing if the stored floor is lower, as after a restore.
+     *
+     * @return the name at which the next batch starts, or empty at the end
+     */
+    Optional<String> deleteFreeLocks(MongoDatabase database, String after, long floor) {
+        var documents = database.getCollection(NAME);
+        List<String> ids = documents
+                .find(freeLocks(idsAfter(after), floor))
+                .sort(new Document("_id", 1))
+                .limit(BATCH_SIZE)
+                .map(lock -> lock.getString("_id"))
+                .into(new ArrayList<>());
+        Document storedFloor = new Document("_id", namespace).append("floor", new Document("$gte", floor));
+        if (ids.isEmpty() || documents.find(storedFloor).first() == null) {
+            return Optional.empty();
+        }
+        // The conditions spare a lock that was taken since the query. The write concern keeps the secondaries in step.
+        Document delete = new Document("q", freeLocks(new Document("$in", ids), floor)).append("limit", 0);
+        writes.send(database, new Document("delete", NAME).append("deletes", List.of(delete)));
+        return Optional.of(name(ids.get(ids.size() - 1)));
+    }
+
+    private static Document freeLocks(Document ids, long maxToken) {
+        return new Document("_id", ids)
+                .append("token", new Document("$lte", maxToken))
+                .append("$expr", new Document("$not", UNEXPIRED));
+    }
+
     LockStatus inspect(MongoDatabase database, String name) {
         return findHeld(database, id(name)).stream()
                 .findFirst()
@@ -143,8 +188,7 @@ final class LockCollection {
     }
 
     List<LockStatus> heldLocks(MongoDatabase database) {
-        // A semicolon is the character after the colon.
-        return findHeld(database, new Document("$gt", namespace + ":").append("$lt", namespace + ";"));
+        return findHeld(database, idsAfter(""));
     }
 
     private List<LockStatus> findHeld(MongoDatabase database, Object ids) {
@@ -163,8 +207,7 @@ final class LockCollection {
                 lock.getString("owner"),
                 OptionalLong.of(number(lock, "token")),
                 Optional.of(Duration.ofMillis(number(lock, "remaining"))));
-        String name = lock.getString("_id").substring(namespace.length() + 1);
-        return new LockStatus(name, Optional.of(holder), Optional.empty());
+        return new LockStatus(name(lock.getString("_id")), Optional.of(holder), Optional.empty());
     }
 
     private Document held(Grant grant) {
@@ -177,6 +220,15 @@ final class LockCollection {
 
     private String id(String name) {
         return namespace + ":" + name;
+    }
+
+    private String name(String id) {
+        return id.substring(namespace.length() + 1);
+    }
+
+    private Document idsAfter(String name) {
+        // A semicolon is the character after the colon.
+        return new Document("$gt", id(name)).append("$lt", namespace + ";");
     }
 
     /** Runs a {@code findAndModify} durably, and returns the document that it matched. */

@@ -31,6 +31,8 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
     private static final Duration FAILOVER = Duration.ofSeconds(25);
 
     private static final Duration MIN_RENEWAL_INTERVAL = Duration.ofSeconds(5);
+    /** Applies to each request of a sweep, which may scan the whole namespace. */
+    private static final Duration SWEEP_TIMEOUT = Duration.ofMinutes(1);
 
     private final MongoClient client;
     private final Runnable disconnect;
@@ -39,6 +41,7 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
     private final MongoDatabase database;
     private final LockCollection locks;
     private final ProbeCache<MongoProbe> probes;
+    private final Sweeper sweeper;
 
     private MongoBackend(MongoClient client, Runnable disconnect, MongoSettings settings, TimeSource time)
             throws BackendException, InterruptedException {
@@ -53,6 +56,7 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
                 .withReadConcern(ReadConcern.LOCAL);
         this.probes = new ProbeCache<>(time, probe(), MongoGuarantees::evaluate, this::probeAgain);
         this.locks = new LockCollection(settings.namespace(), new DurableWrites(client, probes));
+        this.sweeper = new Sweeper(locks, database(SWEEP_TIMEOUT), this::translate, time, Sweeper.INTERVAL);
     }
 
     /**
@@ -113,6 +117,7 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
     @Override
     protected OptionalLong take(String name, String owner, Duration lease, Duration timeout) throws BackendException {
         probes.snapshot().requireUsable();
+        sweeper.sweepIfDue();
         return locks.acquire(database(timeout), name, owner, lease);
     }
 
@@ -191,6 +196,7 @@ final class MongoBackend extends PollingBackend implements Inspection, TokenCoun
 
     @Override
     public void close() {
+        sweeper.close();
         probes.close();
         disconnect.run();
     }

@@ -9,7 +9,7 @@
  * <ul>
  *   <li><b>The SPI.</b> {@code MongoLockProvider} opens a {@code MongoBackend}, which is a {@code PollingBackend}.
  *   <li><b>The algorithm.</b> {@code LockCollection} has the documents, the commands and the safety argument, and
- *       {@code DurableWrites} chooses their write concern.
+ *       {@code DurableWrites} chooses their write concern. {@code Sweeper} deletes the documents of free locks.
  *   <li><b>Guarantees.</b> {@code MongoProbe} reads the deployment, and {@code MongoGuarantees} derives the claims.
  *   <li><b>Failures.</b> {@code MongoErrors} classifies the driver's exceptions.
  *   <li><b>Options.</b> {@code MongoSettings} has those of every client, and {@code MongoConnector} those of the driver.

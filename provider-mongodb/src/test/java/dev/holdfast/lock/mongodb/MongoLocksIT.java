@@ -236,23 +236,6 @@ class MongoLocksIT {
     }
 
     @Test
-    void pruningAsInTheManualKeepsLocksAndTokenOrder() throws Exception {
-        String floorQuery = Files.readString(MANUAL).replaceAll("(?s).*findOne\\((.*?)\\)\\.floor.*", "$1");
-        String filter = Files.readString(MANUAL).replaceAll("(?s).*deleteMany\\((.*?)\\)\n.*", "$1");
-        try (LockClient locks = open();
-                Lease held = locks.acquire(LockRequest.of("held"))) {
-            tokenOf(locks, "idle");
-            locks.raiseTokensAbove(1_000_000);
-            tokenOf(locks, "recent");
-            Long floor = documents.find(Document.parse(floorQuery)).first().getLong("floor");
-            documents.deleteMany(Document.parse(filter.replace("floor", floor.toString())));
-            assertThat(documents.distinct("_id", String.class))
-                    .containsExactlyInAnyOrder("holdfast", "holdfast:" + held.name(), "holdfast:recent");
-            assertThat(tokenOf(locks, "idle")).isEqualTo(1_000_001);
-        }
-    }
-
-    @Test
     void theManualsFencedUpdateRejectsAFormerHolder() throws Exception {
         String recipe = Files.readString(MANUAL).replaceAll("(?s).*private (void sell.*?)```.*", "$1");
         assertThat(Files.readString(Path.of("src/test/java/dev/holdfast/lock/mongodb/FencedSale.java")))
