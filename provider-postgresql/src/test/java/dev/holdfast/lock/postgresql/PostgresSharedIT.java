@@ -383,8 +383,8 @@ class PostgresSharedIT extends SchemaPerTest {
                 .isEqualTo(lease.id());
         server.run("DELETE FROM holdfast_locks WHERE namespace = '~shared'");
         assertThat(client.inspect("x").orElseThrow().holder().orElseThrow().id())
-                .isEqualTo("shared.1");
-        assertThat(client.revoke("x", "shared.1")).isTrue();
+                .isEqualTo("shared." + lease.token());
+        assertThat(client.revoke("x", "shared." + lease.token())).isTrue();
     }
 
     @Test
