@@ -49,6 +49,81 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
         });
     }
 
+    @ParameterizedTest
+    @CsvSource({"true, false, 1", "true, false, 3", "true, true, 1", "false, true, 1"})
+    void aLockThatMayStillBeInUseIsLeftToExpire(boolean async, boolean listens, int permits) throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            LockRequest request = permits == 1 ? X : X.permits(permits);
+            List<Lease> leases = new ArrayList<>();
+            while (leases.size() < permits) {
+                leases.add(async ? join(client.acquireAsync(request)) : client.acquire(request));
+            }
+            if (listens) {
+                leases.forEach(lease -> lease.onLost(loss -> {}));
+            }
+            join(startClosing(client));
+            assertThat(other().tryAcquire(request)).isEmpty();
+            assertThat(leases).allMatch(lease -> lease.state() == LeaseState.LOST);
+            assertThat(warnings).last().asString().contains("may still be running");
+            other().acquire(request.waitUpTo(s(60))).close();
+            assertThat(since(0)).isBetween(s(29), s(36));
+        });
+    }
+
+    @Test
+    void closingRenewsAndWaitsForAnAsynchronousLease() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            Lease lease = join(client.acquireAsync(X.lease(s(1))));
+            CompletableFuture<Boolean> closing = startClosing(client);
+            while (lease.isHeld()) {
+                time.sleep(ms(100));
+            }
+            assertThat(isTakenAfter(s(2))).isTrue();
+            assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
+            join(closing);
+            assertThat(since(0)).isBetween(ms(4500), ms(4700));
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aHolderOrListenerThatReleasesTheLeaseHandsTheLockOver(boolean inListener) throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            Lease lease = join(client.acquireAsync(X));
+            lease.onLost(inListener ? loss -> lease.close() : loss -> {});
+            CompletableFuture<Boolean> closing = startClosing(client);
+            assertThat(isTakenAfter(s(1))).isEqualTo(!inListener);
+            lease.close();
+            join(closing);
+            assertThat(since(0)).isLessThan(ms(1100));
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anElectionHandsOverAtOnce(boolean leaderCloses) throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            client.elect(X, lease -> {
+                time.sleep(s(leaderCloses ? 2 : 60));
+                client.close();
+            });
+            assertThat(isTakenAfter(s(1))).isTrue();
+            if (leaderCloses) {
+                time.sleep(ms(1100));
+            } else {
+                client.close();
+            }
+            assertThat(since(0)).isLessThanOrEqualTo(ms(2100));
+            assertThat(other().tryAcquire(X)).isPresent();
+        });
+    }
+
     @Test
     void closingWaitsForALockedView() throws Exception {
         timed(() -> {
@@ -70,12 +145,16 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             LockClient client = open();
             RecordingListener events = new RecordingListener();
             client.addListener(events);
-            Lease plain = join(client.acquireAsync(LockRequest.of("plain")));
             CompletableFuture<LeaseLoss> loss = new CompletableFuture<>();
             assertThatThrownBy(() -> client.run(X, lease -> {
                         lease.onLost(loss::complete);
-                        join(startClosing(client));
+                        Lease plain = join(start(() -> {
+                            Lease ofClosingThread = client.acquire(LockRequest.of("plain"));
+                            client.close();
+                            return ofClosingThread;
+                        }));
                         assertThat(since(0)).isBetween(s(5), ms(5200));
+                        assertThat(plain.isHeld()).isFalse();
                         assertThat(lease.state()).isEqualTo(LeaseState.LOST);
                         assertThat(loss).isCompleted();
                         assertThat(other().tryAcquire(LockRequest.of("plain"))).isPresent();
@@ -84,7 +163,6 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
                     .isInstanceOf(LeaseLostException.class)
                     .hasMessageContaining("the client was closed");
             assertThat(since(0)).isBetween(s(29), s(36));
-            assertThat(plain.isHeld()).isFalse();
             assertThat(warnings).hasSize(2).last().asString().contains("Code under lock \"x\" may still be running");
             assertThat(events.events)
                     .anyMatch(event -> event.startsWith("lost x"))
@@ -280,7 +358,11 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             LockClient client = open();
             Lease plain = client.acquire(LockRequest.of("plain"));
             CompletableFuture<Boolean> takenWhileStopping = new CompletableFuture<>();
-            client.acquire(X).onLost(loss -> takenWhileStopping.complete(isTakenAfter(s(2))));
+            Lease listening = client.acquire(X);
+            listening.onLost(loss -> {
+                takenWhileStopping.complete(isTakenAfter(s(2)));
+                listening.close();
+            });
             join(startClosing(client));
             assertThat(since(0)).isBetween(ms(4900), ms(5200));
             assertThat(takenWhileStopping).isCompletedWithValue(true);
@@ -427,6 +509,7 @@ class ClosingUnderHoldersTest extends VirtualTimeTestBase {
             LockClient client = open();
             LockRequest y = LockRequest.of("y");
             Lease bystander = join(client.acquireAsync(besideABody ? y.awaitOnClose() : y));
+            bystander.onLost(loss -> bystander.close());
             Lease outer = client.acquire(LockRequest.of("outer"));
             Lease lease = client.acquire(X.lease(s(1)));
             link.delay(ms(10));

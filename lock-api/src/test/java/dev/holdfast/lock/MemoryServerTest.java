@@ -247,7 +247,7 @@ class MemoryServerTest extends VirtualTimeTestBase {
         timed(() -> {
             List<LockClient> clients = List.of(plain(link), plain(link), plain(link));
             long grantedAt = time.nanoTime();
-            join(clients.get(0).acquireAsync(X.shared().fixedLease(s(5))));
+            clients.get(0).acquire(X.shared().fixedLease(s(5)));
             for (LockClient client : clients) {
                 var unused = start(() -> client.acquire(X.lease(s(6)).waitForever()));
             }

@@ -178,7 +178,7 @@ public final class AsyncCall {
 
     /** Other callbacks may have blocked since the grant, and no work may begin under a lease that has ended. */
     private void deliver(@Nullable Lease lease) {
-        if (lease == null || lease.isHeld()) {
+        if (lease == null || call.tryDeliver(lease)) {
             onOutcome.accept(lease);
             return;
         }
@@ -186,7 +186,7 @@ public final class AsyncCall {
         String reason = handle.lossDetail("it was released");
         handle.rollBackInBackground();
         result.completeExceptionally(
-                engine.isClosed()
+                engine.client().table().isClosed()
                         ? EngineErrors.clientClosed(engine.config())
                         : unavailable("the lease ended before it could be delivered (" + reason
                                 + "); use a longer lease, and do not block in bodies or dependent stages"));

@@ -29,8 +29,8 @@ import java.util.function.Predicate;
 
 /**
  * Closes an engine within the close timeout (rule C2): ends waits, waits for running work, tells the remaining
- * holders, frees their locks, waits out the minimum hold times that need the client, completes futures, flushes
- * listeners and disconnects.
+ * holders, frees the locks that are no longer in use, waits out the minimum hold times that need the client, completes
+ * futures, flushes listeners and disconnects. A lock that may still be in use is left to expire.
  */
 final class Shutdown {
     /** The time for telling holders and freeing locks after bodies have used up the close timeout. */
@@ -212,7 +212,7 @@ final class Shutdown {
         String running = ended.isEmpty()
                 ? ""
                 : ". Code under " + BulkRelease.describe(ended) + " may still be running, and is no longer protected;"
-                        + " stop it earlier or raise close-timeout";
+                        + " stop that code and release the lease before you close the client";
         others.forEach(lock -> ActivityLog.releasing(lock, time));
         ended.addAll(others);
         if (!ended.isEmpty()) {
@@ -226,7 +226,7 @@ final class Shutdown {
     }
 
     /**
-     * Calls the loss listeners, and gives them and the running bodies half of the time that is left to stop their work.
+     * Calls the loss listeners, and gives them and the holders half of the time that is left to release their leases.
      * Starting many listeners takes long, so another thread does it.
      */
     private void tellHolders(List<HeldLock> ended) {

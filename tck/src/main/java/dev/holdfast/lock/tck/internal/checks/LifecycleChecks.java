@@ -92,8 +92,8 @@ public interface LifecycleChecks {
         for (String x : ctx.newLockNames(40)) {
             Lease lease = a.assertAcquires(ctx.requestWithDefaultLease(x));
             assertTrue(lease.isHeld(), "not held: %s", x);
-            // With a listener, closing waits for the servers instead of this thread.
-            lease.onLost(loss -> {});
+            // With this listener, closing waits for the servers instead of this thread.
+            lease.onLost(loss -> lease.close());
         }
         a.partition();
         long from = ctx.now();
