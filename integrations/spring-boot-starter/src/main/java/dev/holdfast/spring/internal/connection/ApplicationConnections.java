@@ -17,6 +17,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.aop.framework.Advised;
@@ -24,7 +26,11 @@ import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.data.mongodb.core.MongoTemplate;
 import org.springframework.data.mongodb.core.SimpleMongoClientDatabaseFactory;
+import org.springframework.data.redis.connection.RedisConfiguration;
+import org.springframework.data.redis.connection.RedisConfiguration.WithDatabaseIndex;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.util.ClassUtils;
@@ -182,9 +188,11 @@ public final class ApplicationConnections implements AutoCloseable {
     }
 
     static LockConfigurationException noUri(String reason) {
-        return new LockConfigurationException(
-                "holdfast.uri is not set and cannot be derived",
-                List.of(reason, "set holdfast.uri to the lock servers, or to memory: for locks within one process"));
+        return noUri(reason, "set holdfast.uri to the lock servers, or to memory: for locks within one process");
+    }
+
+    private static LockConfigurationException noUri(String reason, String remedy) {
+        return new LockConfigurationException("holdfast.uri is not set and cannot be derived", List.of(reason, remedy));
     }
 
     /** Returns the single or primary bean of a type. */
@@ -211,6 +219,8 @@ public final class ApplicationConnections implements AutoCloseable {
     /** Loaded only if Spring Data Redis is present. */
     private final class Redis {
         private static final String ORIGIN = "the application's RedisConnectionFactory";
+        /** Matches a URL with a database. The groups are the host with its port, and the database. */
+        private static final Pattern URL = Pattern.compile("rediss?://(?:[^/]*@)?([^/@]+)/(\\d{1,9})(?:[/?].*)?");
 
         private final boolean sslBundle = context.getEnvironment().containsProperty("spring.data.redis.ssl.bundle");
 
@@ -227,10 +237,51 @@ public final class ApplicationConnections implements AutoCloseable {
                         + " tls-key");
             }
             JedisSettings settings = new JedisSettings(jedis);
-            return ApplicationConnections.this.open(settings.options(), settings::login, ORIGIN);
+            requireDatabaseOfUrl(settings.servers(), settings::options);
+            return openOwnConnections(settings.options(), settings::login, settings.mapsAddresses());
+        }
+
+        private LockClient openOwnConnections(LockOptions servers, Supplier<Credentials> login, boolean mapped) {
+            if (mapped) {
+                throw noUri(
+                        "the application's Redis client maps addresses, and the lock connections would not follow it",
+                        "set holdfast.uri to the same lock servers on all instances; those that already run without it"
+                                + " lock on " + servers);
+            }
+            return ApplicationConnections.this.open(servers, login, ORIGIN);
+        }
+
+        /** Spring Boot ignores the database in the URL before 3.5, so an upgrade of Boot would move the locks. */
+        private void requireDatabaseOfUrl(RedisConfiguration servers, Supplier<LockOptions> options) {
+            Matcher url = URL.matcher(context.getEnvironment().getProperty("spring.data.redis.url", ""));
+            if (url.matches()
+                    && servers instanceof WithDatabaseIndex used
+                    && used.getDatabase() != Integer.parseInt(url.group(2))
+                    && (servers instanceof RedisSentinelConfiguration
+                            || (servers instanceof RedisStandaloneConfiguration server
+                                    && url.group(1).equals(server.getHostName() + ":" + server.getPort())))
+                    && !isUrlOverridden()) {
+                throw noUri(
+                        "spring.data.redis.url names database " + url.group(2) + ", but the application uses database "
+                                + used.getDatabase() + "; Spring Boot reads the URL's database only since 3.5",
+                        "set holdfast.uri to " + options.get() + ", where running instances lock, and add the login");
+            }
+        }
+
+        /** Returns whether a bean, such as a service connection, replaces Spring Boot's reading of the properties. */
+        private boolean isUrlOverridden() {
+            return Stream.of(
+                            "org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails",
+                            "org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails")
+                    .filter(ApplicationConnections.this::isPresent)
+                    .map(name -> ClassUtils.resolveClassName(name, context.getClassLoader()))
+                    .anyMatch(type -> context.getBeanProvider(type).stream()
+                            .anyMatch(bean ->
+                                    !bean.getClass().getName().startsWith(type.getPackageName() + ".Properties")));
         }
 
         private LockClient open(LettuceSettings settings) {
+            requireDatabaseOfUrl(settings.servers(), settings::options);
             LockOptions own = properties.options("redis");
             boolean ownTls = Stream.of("tls", "tls-ca", "tls-cert")
                     .anyMatch(name -> own.option(name).isPresent());
@@ -239,7 +290,7 @@ public final class ApplicationConnections implements AutoCloseable {
                     && !sslBundle
                     && (ownTls || !settings.hasCustomTls())
                     && isPresent("redis.clients.jedis.Connection")) {
-                return ApplicationConnections.this.open(settings.options(), settings::login, ORIGIN);
+                return openOwnConnections(settings.options(), settings::login, settings.mapsAddresses());
             }
             LettuceConnections lettuce = new LettuceConnections(settings);
             shutdown = lettuce::close;

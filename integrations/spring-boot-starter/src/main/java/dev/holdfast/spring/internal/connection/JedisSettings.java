@@ -29,6 +29,14 @@ final class JedisSettings {
         tls = factory.isUseSsl() || (customized != null && (customized.isSsl() || customized.getSslOptions() != null));
     }
 
+    RedisConfiguration servers() {
+        return servers;
+    }
+
+    boolean mapsAddresses() {
+        return customized != null && customized.getHostAndPortMapper() != null;
+    }
+
     /** Returns the servers as options, without the login. */
     LockOptions options() {
         return RedisConnectionSettings.of(servers, tls);
