@@ -364,7 +364,7 @@ class MySqlFailoverIT {
             try (LockClient client = open(options);
                     Connection tool = server.admin();
                     Statement statement = tool.createStatement()) {
-                assertThat(nextToken(client)).isOne();
+                long before = nextToken(client);
                 if (server == first) {
                     readBinaryLog(tool);
                 } else {

@@ -266,8 +266,11 @@ public final class MySqlErrors {
         if (mode == MySqlSettings.SslMode.PREFERRED) {
             return "; renew the server's certificate if it has expired. With tls=false, the client sends plain text instead";
         }
-        return tls || mode == MySqlSettings.SslMode.REQUIRED
-                ? ""
+        if (tls) {
+            return "";
+        }
+        return mode == MySqlSettings.SslMode.REQUIRED
+                ? certificateHint(false, mode)
                 : "; give the server a certificate from a CA, and set tls=true&tls-ca=FILE";
     }
 
