@@ -335,7 +335,7 @@ class MySqlFailoverIT {
     @Test
     void tokensKeepRisingAfterAFailoverThatWasAssumedAway() throws Exception {
         follow(second, first);
-        first.resetCounters(0);
+        first.resetCounters(100);
         Wait.until(
                 "the replica has the table", () -> !second.query("SHOW TABLES").isEmpty());
         long last = 0;
@@ -364,7 +364,8 @@ class MySqlFailoverIT {
             try (LockClient client = open(options);
                     Connection tool = server.admin();
                     Statement statement = tool.createStatement()) {
-                long before = nextToken(client);
+                server.resetCounters(100);
+                assertThat(nextToken(client)).isEqualTo(101);
                 if (server == first) {
                     readBinaryLog(tool);
                 } else {
