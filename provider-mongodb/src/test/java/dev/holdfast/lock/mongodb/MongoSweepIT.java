@@ -188,7 +188,11 @@ class MongoSweepIT {
     @Test
     void aLockThatIsTakenDuringASweepStays() throws Exception {
         sweep();
-        beforeDelete = () -> other.tryAcquire(LockRequest.of("idle0").fixedLease(HOUR));
+        LockRequest idle = LockRequest.of("idle0").holdAtLeast(HOUR);
+        beforeDelete = () -> {
+            beforeDelete = () -> {};
+            other.acquireAsync(idle).join().close();
+        };
         sweep();
         assertThat(idleLocks()).isEqualTo(1);
         assertThat(other.inspect("idle0").orElseThrow().holder()).isPresent();

@@ -85,8 +85,8 @@ class SingleStatementIT extends SchemaPerTest {
 
     @Test
     void aWaiterFlushesAndDrawsATokenOnlyForItsGrant() throws Exception {
-        Hold first = grant(backend, TestAttempt.of("x"));
         LockBackend waiter = backend(server.options().option("connections", "1").option("listen", "false"));
+        Hold first = grant(backend, TestAttempt.of("x"));
         closeLater(((ReleaseSignals) waiter).subscribe("x", () -> {}, soon())::close);
         assertThat(waiter.acquire(TestAttempt.of("x"), soon())).isInstanceOf(AcquireResult.Busy.class);
         first.release(soon());
