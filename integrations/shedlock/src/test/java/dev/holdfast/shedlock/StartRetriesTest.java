@@ -86,7 +86,7 @@ class StartRetriesTest {
         "mysql, /app?, 20, 10",
         "mysql, /app?, 600, 15",
         "mysql, /app?, 0, 0",
-        "mysql, /app?, 20, 0",
+        "mysql, /app?lease-table=false&, 20, 0",
         "redis, ?, 20, 0"
     })
     void theLimitFollowsTheBackendAndLockAtMostFor(String scheme, String options, int atMost, int expected)

@@ -6,6 +6,7 @@ import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.support.Deadlines;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
@@ -50,7 +51,7 @@ final class Sweeper {
 
     /** Starts a sweep in the background if one is due. */
     void sweepIfDue() {
-        Sweep due = next.get();
+        Sweep due = Objects.requireNonNull(next.get());
         if (Deadlines.hasPassed(time, due.dueAt()) && next.compareAndSet(due, afterInterval(due.floor()))) {
             time.execute(() -> sweep(due.floor()));
         }
