@@ -7,6 +7,7 @@ import dev.holdfast.spring.shop.Shop;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.MappingSocketAddressResolver;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.Set;
@@ -42,7 +43,7 @@ class RedisAddressTest {
 
     @BeforeEach
     void reservePort() throws IOException {
-        server.bind(new InetSocketAddress(HOST, 0));
+        server.bind(new InetSocketAddress(InetAddress.getAllByName(HOST)[0], 0));
     }
 
     @AfterEach
