@@ -212,7 +212,7 @@ final class Shutdown {
         String running = ended.isEmpty()
                 ? ""
                 : ". Code under " + BulkRelease.describe(ended) + " may still be running, and is no longer protected;"
-                        + " stop that code and release the lease before you close the client";
+                        + " end it and its lease earlier, or raise close-timeout";
         others.forEach(lock -> ActivityLog.releasing(lock, time));
         ended.addAll(others);
         if (!ended.isEmpty()) {

@@ -92,7 +92,7 @@ class MySqlSettingsTest {
         "db/app?lease-table=false&connections=8, connections applies only to the lease table; remove it",
         "db/app?fencing=none, set lease-table=false",
         "db?fencing=none, set lease-table=false",
-        "db/app?lease-table=true&fencing=none, set lease-table=false",
+        "db/app?lease-table=true&fencing=none, follow docs/migration.md",
         "db/app?assume=lossless-failover, set lease-table=false",
         "db/app?sessions=2, set lease-table=false",
         "db/app?waiting-sessions=2, set lease-table=false",
