@@ -27,9 +27,9 @@ final class Violations {
                     "holdfast-redis",
                     "holdfast-redlock",
                     "holdfast-postgresql",
-                    "holdfast-mysql-table",
+                    "holdfast-mysql",
                     "holdfast-mongodb" -> List.of("server clock");
-            case "holdfast-mysql" -> List.of("connection reset", "server crash", "power loss");
+            case "holdfast-mysql-named" -> List.of("connection reset", "server crash", "power loss");
             case "curator", "curator-cluster" -> List.of("client pause");
             case "jetcd" ->
                 List.of("delayed request", "timed-out request", "lost response", "client partition", "client pause");
