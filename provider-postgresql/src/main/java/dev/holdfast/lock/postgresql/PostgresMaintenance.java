@@ -32,10 +32,13 @@ final class PostgresMaintenance {
     /**
      * Draws a token, because the documented privileges do not allow reading the sequence. The first lock keeps a second
      * client from drawing 2 and granting before the sequence is set. The second excludes other raises, but no grants.
+     * A large sequence can be near the clock, so it is set only if no grant runs, which would show it to be current.
      */
     private static final String START_TOKENS = """
             SELECT pg_advisory_xact_lock(1752132708, 3), pg_advisory_xact_lock_shared(1752132708, 1);
-            SELECT CASE nextval('holdfast_tokens') WHEN 1 THEN setval('holdfast_tokens', %s) END""".formatted(CLOCK);
+            SELECT setval('holdfast_tokens', greatest(nextval('holdfast_tokens'), %s))
+            FROM nextval('holdfast_tokens') AS drawn
+            WHERE CASE WHEN drawn < 1e15 THEN drawn = 1 ELSE pg_try_advisory_xact_lock(1752132708, 1) END""".formatted(CLOCK);
 
     private PostgresMaintenance() {}
 
@@ -66,7 +69,10 @@ final class PostgresMaintenance {
                 .get(0);
     }
 
-    /** Starts an unused sequence at the server's time, because it may replace one whose tokens are stored. */
+    /**
+     * Raises a sequence to the server's time if it is unused or has started there, because it may replace one whose
+     * tokens are stored.
+     */
     static void startTokensAtClock(PostgresSession session, String schema) throws SQLException {
         session.update(schema, COMMIT_LOCALLY + START_TOKENS);
     }

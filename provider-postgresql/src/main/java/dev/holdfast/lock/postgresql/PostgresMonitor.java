@@ -177,11 +177,9 @@ final class PostgresMonitor {
                 && !previous.probe().database().differsFrom(next.probe().database());
         boolean raised = sameProcess && previous != null && previous.mayLoseTokens();
         long file = PostgresMaintenance.sequenceFile(session, next.schema());
-        // Running clients may have drawn from a restarted sequence already, so it need not be unused.
-        boolean restarted = sequenceFile != 0 && sequenceFile != file;
-        if (restarted || (next.mayLoseTokens() && !raised)) {
+        if (next.mayLoseTokens() && !(raised && file == sequenceFile)) {
             PostgresMaintenance.raiseTokensToClock(session, next.schema());
-        } else if (!sameProcess) {
+        } else if (!sameProcess || file != sequenceFile) {
             PostgresMaintenance.startTokensAtClock(session, next.schema());
         }
         sequenceFile = file;

@@ -5,11 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
-import dev.holdfast.lock.spi.AcquireResult;
-import dev.holdfast.lock.spi.LockBackend;
 import dev.holdfast.lock.testing.Background;
-import dev.holdfast.lock.testing.TestAttempt;
-import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
@@ -75,15 +71,11 @@ class PostgresTokensIT extends SchemaPerTest {
         assertThat(client.call(LOCK, Lease::token)).isGreaterThan(before);
     }
 
+    /** The new server of an upgrade by logical replication had a trial run, and the old one granted after it. */
     @Test
-    void theNextProbeRaisesARestartedSequenceThatIsInUse() throws Exception {
-        SkippingTime time = new SkippingTime();
-        LockBackend backend = new PostgresLockProvider().open(server.options().build(), time);
-        closeLater(backend::close);
-        var granted = (AcquireResult.Granted) backend.acquire(TestAttempt.of("x"), time.inMillis(10_000));
-        long before = granted.hold().token().orElseThrow();
-        server.run("ALTER SEQUENCE holdfast_tokens RESTART; SELECT nextval('holdfast_tokens')");
-        time.skip(Duration.ofSeconds(10));
-        Wait.until("the sequence is raised", () -> server.number("SELECT last_value FROM holdfast_tokens") > before);
+    void aSequenceThatWasTriedEarlierCatchesUpWithTheClock() throws Exception {
+        long before = tokenOfNewClient(server.options());
+        server.run("SELECT setval('holdfast_tokens', " + (before - 1_000_000) + ")");
+        assertThat(tokenOfNewClient(server.options())).isGreaterThan(before);
     }
 }

@@ -40,6 +40,9 @@ final class MySqlCounter {
     private final MySqlSettings settings;
     private final ServerMonitor monitor;
 
+    /** Whether the table has counted up from 0, so that its unused slots must stay small too. */
+    private volatile boolean countsFromZero;
+
     MySqlCounter(MySqlSettings settings, ServerMonitor monitor) {
         this.settings = settings;
         this.monitor = monitor;
@@ -48,6 +51,20 @@ final class MySqlCounter {
     /** Creates the table if necessary and checks that the user may update it, so that errors surface at open. */
     int prepare(MySqlSession session) throws SQLException {
         return repeatAfterConflict(session, this::prepareOnce);
+    }
+
+    /** Creates the table for a client without tokens, because it tells other clients the mode. */
+    static boolean markSchema(MySqlSession session) throws SQLException {
+        try {
+            return queryIfTableExists(session, "SELECT COUNT(*) FROM " + TABLE) == null
+                    && session.statement().execute(CREATE_TABLE);
+        } catch (SQLException e) {
+            // Such a client needs no privilege, and must open during a backup.
+            if (MySqlErrors.endsSession(e)) {
+                throw e;
+            }
+            return false;
+        }
     }
 
     /** Clients that create the rows together can deadlock, and on Galera one client's DDL aborts the others' statements. */
@@ -69,6 +86,8 @@ final class MySqlCounter {
             create(session);
         }
         try {
+            countsFromZero = session.test(
+                    "EXISTS (SELECT 1 FROM " + TABLE + " WHERE token>0 AND token<" + MIN_CLOCK_TOKEN + ")");
             return session.statement()
                     .executeUpdate("UPDATE " + TABLE + " SET token=token WHERE slot=" + MySqlNames.SLOTS);
         } catch (SQLException e) {
@@ -109,6 +128,7 @@ final class MySqlCounter {
                     "42S02",
                     MySqlErrors.NO_SUCH_TABLE);
         }
+        countsFromZero = false;
         session.statement().execute(CREATE_TABLE);
         // A lazy client first gets here during an acquire.
         repeatAfterConflict(session, same -> same.statement().execute(INSERT_ROWS));
@@ -243,10 +263,9 @@ final class MySqlCounter {
         }
         String fromClock = "GREATEST(" + last + "+1," + NOW_MICROS + ")";
         // A promoted replica can seem durable but lack the latest tokens, so a large counter keeps following the clock.
-        // An unused counter starts there, because it may replace one whose tokens are stored.
-        return monitor.assessment().mayLoseTokens()
-                ? fromClock
-                : "IF(" + last + ">0 AND " + last + "<" + MIN_CLOCK_TOKEN + "," + last + "+1," + fromClock + ")";
+        // An unused table starts there, because it may replace one whose tokens are stored.
+        String small = last + " BETWEEN " + (countsFromZero ? 0 : 1) + " AND " + (MIN_CLOCK_TOKEN - 1);
+        return monitor.assessment().mayLoseTokens() ? fromClock : "IF(" + small + "," + last + "+1," + fromClock + ")";
     }
 
     /** Raises every slot to at least the floor in one statement, and returns how many slots were below it. */

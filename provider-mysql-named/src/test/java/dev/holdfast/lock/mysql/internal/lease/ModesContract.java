@@ -129,7 +129,8 @@ abstract class ModesContract extends LeaseTableFixture {
     @Test
     @Tag("full")
     void namedLocksWithoutATableStopWhenTheLeaseTableAppears() throws Exception {
-        try (LockClient named = Clients.open(server.options().option("fencing", "none"));
+        try (LockClient named =
+                        Clients.open(server.options().option("fencing", "none").option("create-table", "false"));
                 Lease held = named.acquire(LockRequest.of("held"))) {
             Clients.open(noMode()).close();
 

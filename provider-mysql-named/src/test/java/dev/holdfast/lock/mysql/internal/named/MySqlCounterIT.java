@@ -209,7 +209,7 @@ class MySqlCounterIT {
     }
 
     @Test
-    void fencingNoneCreatesNoTable() throws Exception {
+    void fencingNoneOnlyMarksTheSchema() throws Exception {
         for (String schema : new String[] {"", "counters"}) {
             try (LockClient client = open(server.options().path(schema).option("fencing", "none"));
                     Lease held = client.acquire(request("plain"))) {
@@ -218,6 +218,16 @@ class MySqlCounterIT {
                 assertThat(client.guarantees().tokenOrder()).isEmpty();
             }
         }
-        assertThat(server.query("SHOW TABLES IN counters")).isEmpty();
+        assertThat(server.query("SELECT token FROM counters.holdfast_token")).isEmpty();
+        assertThatThrownBy(() -> open(options().removeOption("lease-table")))
+                .hasMessageContaining("set lease-table=false");
+        assertThat(nextToken(options())).isPositive();
+    }
+
+    @Test
+    void unusedSlotsOfASmallCounterStaySmall() throws Exception {
+        open(options()).close();
+        server.run("UPDATE counters.holdfast_token SET token=5 WHERE slot=7");
+        assertThat(nextToken(options())).isOne();
     }
 }
