@@ -76,8 +76,8 @@ class PostgresFreeLockIT extends SchemaPerTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "SELECT FROM holdfast_locks WHERE token % 2 = 0 FOR UPDATE",
-                "SELECT holdfast_apply_v1('check', namespace, name, '', 0, '0') FROM holdfast_locks WHERE token % 2 = 0"
+                "SELECT FROM holdfast_locks WHERE name ~ '[13579]$' FOR UPDATE",
+                "SELECT holdfast_apply_v1('check', namespace, name, '', 0, '0') FROM holdfast_locks WHERE name ~ '[13579]$'"
             })
     void blockedLocksAreReportedAndDoNotDelayTheOtherRenewals(String blocking) throws Exception {
         LockBackend backend = backend(server.options().option("connections", "1"));
