@@ -28,6 +28,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that dead waiters, other transactions, silent links and temporary errors keep nobody from a free lock. */
 class PostgresFreeLockIT extends SchemaPerTest {
+    private static final String ODD_NAMES = "convert_from(name, 'UTF8') ~ '[13579]$'";
+
     private static final String DEAD_WAITERS = "ARRAY(SELECT 'dead:' || generate_series(1, 200))";
 
     @Test
@@ -76,8 +78,8 @@ class PostgresFreeLockIT extends SchemaPerTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "SELECT FROM holdfast_locks WHERE name ~ '[13579]$' FOR UPDATE",
-                "SELECT holdfast_apply_v1('check', namespace, name, '', 0, '0') FROM holdfast_locks WHERE name ~ '[13579]$'"
+                "SELECT FROM holdfast_locks WHERE " + ODD_NAMES + " FOR UPDATE",
+                "SELECT holdfast_apply_v1('check', namespace, name, '', 0, '0') FROM holdfast_locks WHERE " + ODD_NAMES
             })
     void blockedLocksAreReportedAndDoNotDelayTheOtherRenewals(String blocking) throws Exception {
         LockBackend backend = backend(server.options().option("connections", "1"));
