@@ -86,8 +86,8 @@ final class MySqlCounter {
             create(session);
         }
         try {
-            countsFromZero = session.test(
-                    "EXISTS (SELECT 1 FROM " + TABLE + " WHERE token>0 AND token<" + MIN_CLOCK_TOKEN + ")");
+            String anySmall = "SELECT MAX(token) FROM " + TABLE + " WHERE token>0 AND token<" + MIN_CLOCK_TOKEN;
+            countsFromZero = queryIfTableExists(session, anySmall) != null;
             return session.statement()
                     .executeUpdate("UPDATE " + TABLE + " SET token=token WHERE slot=" + MySqlNames.SLOTS);
         } catch (SQLException e) {
