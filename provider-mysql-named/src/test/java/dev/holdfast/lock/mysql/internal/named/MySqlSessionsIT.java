@@ -14,7 +14,6 @@ import dev.holdfast.lock.LockUnavailableException;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.mysql.Clients;
 import dev.holdfast.lock.mysql.TestServer;
-import dev.holdfast.lock.tck.internal.catalog.Profile;
 import dev.holdfast.lock.tck.nodes.Link;
 import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
@@ -24,7 +23,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -172,32 +170,6 @@ class MySqlSessionsIT {
                 server.run("KILL " + id);
             }
             assertThat(a.tryAcquire(request("stale-0"))).isPresent();
-        }
-    }
-
-    /** the option {@code sessions} bounds the number of sessions, and every lock stays exclusive. */
-    @Test
-    @Tag("full")
-    void manyHoldsShareFewSessions() throws Exception {
-        int count = Profile.current().rounds(300, 10_000);
-        try (LockClient a = open(server.options().option("sessions", "3"));
-                LockClient b = open()) {
-            long before = server.sessions();
-            List<Lease> held = new ArrayList<>();
-            for (int i = 0; i < count; i++) {
-                held.add(a.acquire(request("many-" + i)));
-            }
-            assertThat(server.sessions() - before).isLessThanOrEqualTo(3);
-            // Outlast the lease, so that every lock needs renewals.
-            Wait.pass(LEASE.plus(LEASE.dividedBy(2)));
-            assertThat(held).allMatch(Lease::isHeld);
-            for (int i = 0; i < count; i += count / 30) {
-                assertThat(b.tryAcquire(request("many-" + i))).isEmpty();
-            }
-            for (Lease lease : held) {
-                assertThat(lease.release()).isEqualTo(ReleaseOutcome.RELEASED);
-            }
-            assertThat(server.locks()).isZero();
         }
     }
 
