@@ -106,6 +106,14 @@ public interface LockBackend {
         return false;
     }
 
+    /**
+     * Identifies the server that stores a lock, in a backend that divides its locks among servers. The client sends fewer
+     * requests to a server that has fallen silent, and locks with equal results share that limit. Must not block.
+     */
+    default Object shardOf(String name) {
+        return "";
+    }
+
     /** Identifies the token sequence of a lock. Locks with the same number share one increasing sequence. */
     default int tokenSeries(String name) {
         return 0;

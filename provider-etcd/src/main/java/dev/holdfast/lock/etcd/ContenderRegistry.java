@@ -94,8 +94,8 @@ final class ContenderRegistry {
     }
 
     /**
-     * Like {@link #remove}, for an attempt that has given up. Returns false while the requests are in flight; the caller
-     * must then repeat the call.
+     * Like {@link #remove}, for an attempt that has given up. Also throws while the requests are in flight; the
+     * caller must then repeat the call.
      */
     boolean abandon(String ownerId, long deadline) throws BackendException, InterruptedException {
         Contender contender = find(ownerId);
@@ -105,7 +105,8 @@ final class ContenderRegistry {
         MemberConnection connection = requests.members().current();
         CompletableFuture<Void> removal = pipeline.run(ownerId, deadline, () -> startRemoval(connection, contender));
         if (!removal.isDone()) {
-            return false;
+            throw new BackendException(
+                    BackendException.Kind.UNCLEAR, "A request to leave the queue has no response yet", null);
         }
         Throwable failure = removal.handle((removed, e) -> e).join();
         if (failure != null) {

@@ -15,7 +15,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Releases votes on one node, and retries until the node confirms or the vote has expired. If the vote request may
- * still arrive late, retries continue for the whole lease even after a confirmation.
+ * still arrive late, retries continue for the whole lease even after a confirmation. A late arrival grows ever less
+ * likely, so each of those delays is the release's age, and the retries do not keep a node overloaded (rule X9).
  *
  * <p>A retry starts only when the previous try has ended. One that overtook the first try would make that report the
  * vote as missing, and so the lease as lost. This class is thread-safe.
@@ -29,13 +30,21 @@ final class PendingReleases {
     private final Map<QuorumAttempt, Unreleased> pending = new ConcurrentHashMap<>();
     private final Alarm retryAlarm;
 
-    /**
-     * A vote that the node may still have.
-     *
-     * @param expiresAt when the vote has expired by itself
-     * @param needsRetry whether the latest try has ended
-     */
-    private record Unreleased(long expiresAt, AtomicBoolean needsRetry) {}
+    /** A vote that the node may still have. */
+    private static final class Unreleased {
+        final long startedAt;
+        /** When the vote has expired by itself. */
+        final long expiresAt;
+        /** Whether the latest try has ended. */
+        final AtomicBoolean needsRetry = new AtomicBoolean();
+
+        volatile long retryAt;
+
+        Unreleased(long now, Duration lease) {
+            this.startedAt = now;
+            this.expiresAt = now + lease.toNanos();
+        }
+    }
 
     PendingReleases(int node, PipelinedConnection connection, TimeSource time) {
         this.node = node;
@@ -56,7 +65,7 @@ final class PendingReleases {
             // A vote request that is sent or resent from now on would arrive after the release.
             connection.cancel(vote);
         }
-        Unreleased unreleased = new Unreleased(time.nanoTime() + attempt.lease().toNanos(), new AtomicBoolean());
+        Unreleased unreleased = new Unreleased(time.nanoTime(), attempt.lease());
         PipelinedRequest request = request(attempt, unreleased, arguments, callback);
         if (attempt.mayHaveVote(node)) {
             pending.put(attempt, unreleased);
@@ -64,12 +73,17 @@ final class PendingReleases {
         connection.send(request);
     }
 
-    /** Sends the pending releases ahead of queued requests, which may be for the same locks. */
+    /** Sends the releases that are due ahead of queued requests, which may be for the same locks. */
     void resend() {
         dropExpired();
         List<PipelinedRequest> requests = new ArrayList<>();
         pending.forEach((attempt, unreleased) -> {
-            if (unreleased.needsRetry.getAndSet(false)) {
+            if (!unreleased.needsRetry.get()) {
+                return;
+            }
+            if (!Deadlines.hasPassed(time, unreleased.retryAt)) {
+                retryAlarm.setIn(RETRY_INTERVAL);
+            } else if (unreleased.needsRetry.getAndSet(false)) {
                 requests.add(request(attempt, unreleased, attempt.releaseArguments(true), ResponseHandler.NONE));
             }
         });
@@ -87,6 +101,10 @@ final class PendingReleases {
             if (response != null && !attempt.mayVoteLate(node)) {
                 pending.remove(attempt);
             } else {
+                long now = time.nanoTime();
+                long lastTry = unreleased.expiresAt - 2 * RETRY_INTERVAL;
+                unreleased.retryAt =
+                        response == null ? now : Deadlines.earlier(now + (now - unreleased.startedAt), lastTry);
                 unreleased.needsRetry.set(true);
                 retryAlarm.setIn(RETRY_INTERVAL);
             }

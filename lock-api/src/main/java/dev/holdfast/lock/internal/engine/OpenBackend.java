@@ -1,5 +1,7 @@
 package dev.holdfast.lock.internal.engine;
 
+import dev.holdfast.lock.internal.engine.task.AdaptiveLimit;
+import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.internal.engine.acquire.AcquireOperation;
@@ -50,7 +52,9 @@ record OpenBackend(
         Releaser releaser = new Releaser(config, backend, holdModel, client, tokens, renewer, cleanup, gaps);
         GrantAcceptor grants = new GrantAcceptor(config, table, guarantees, tokens, renewer, releaser, cleanup, leaks);
         AttemptCanceller canceller = new AttemptCanceller(config, table, cleanup);
-        client.limiter().holdBackWhile(renewer::isRenewalPending);
+        AdaptiveLimit underOverload = new AdaptiveLimit(config.time(), backend, config.operationTimeout());
+        AcquireLimiter limiter = new AcquireLimiter(config.time(), loop, underOverload, renewer::isRenewalPending);
+        loop.add(limiter);
         loop.add(renewer);
         loop.add(guarantees);
         loop.add(leaks);
@@ -63,6 +67,7 @@ record OpenBackend(
                         backend,
                         client,
                         new OwnerIds(config.time()),
+                        limiter,
                         tokens,
                         grants,
                         canceller,
@@ -70,6 +75,6 @@ record OpenBackend(
                         releaser,
                         gaps),
                 new LeaseConfirmer(config, renewer, backend.renewsOnSharedPool()),
-                new Shutdown(config, backend, client, releaser, cleanup));
+                new Shutdown(config, backend, client, limiter, releaser, cleanup));
     }
 }

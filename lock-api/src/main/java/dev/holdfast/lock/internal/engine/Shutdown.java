@@ -1,5 +1,6 @@
 package dev.holdfast.lock.internal.engine;
 
+import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -55,6 +56,7 @@ final class Shutdown {
     private final TimeSource time;
     private final LockBackend backend;
     private final ClientState client;
+    private final AcquireLimiter limiter;
     private final Releaser releaser;
     private final CleanupRetrier cleanup;
     /** How far a loop's last step may extend the close timeout, in nanoseconds. An explicit timeout is never extended. */
@@ -69,11 +71,12 @@ final class Shutdown {
     private boolean reported;
     private boolean interrupted;
 
-    Shutdown(EngineConfig config, LockBackend backend, ClientState client, Releaser releaser, CleanupRetrier cleanup) {
+    Shutdown(EngineConfig config, LockBackend backend, ClientState client, AcquireLimiter limiter, Releaser releaser, CleanupRetrier cleanup) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
         this.client = client;
+        this.limiter = limiter;
         this.releaser = releaser;
         this.cleanup = cleanup;
         boolean explicit =
@@ -99,7 +102,7 @@ final class Shutdown {
         reportAt = time.nanoTime() + REPORT_DELAY;
         interrupted = Thread.interrupted();
         try {
-            client.limiter().wakeAll();
+            limiter.wakeAll();
             long stopAt = time.nanoTime() + Math.min(config.closeTimeout() / 2, MAX_STOP_DELAY);
             client.table().openLocks().forEach(lock -> lock.askToStopAt(stopAt));
             awaitHolders(HeldLock::protectsAnotherThread, timeoutAt);

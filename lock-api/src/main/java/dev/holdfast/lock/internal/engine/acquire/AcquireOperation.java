@@ -1,5 +1,7 @@
 package dev.holdfast.lock.internal.engine.acquire;
 
+import dev.holdfast.lock.Fairness;
+import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockUnavailableException;
@@ -71,6 +73,7 @@ public final class AcquireOperation extends Repairable implements Operation {
             LockBackend backend,
             ClientState client,
             OwnerIds ids,
+            AcquireLimiter limiter,
             TokenValidator tokens,
             GrantAcceptor grants,
             AttemptCanceller canceller,
@@ -256,6 +259,9 @@ public final class AcquireOperation extends Repairable implements Operation {
         if (!receiveTurn(queued)) {
             throw EngineErrors.clientClosed(context.config());
         }
+        if (table.status(entry()).failure() == null) {
+            entry().respondedAt().ifPresent(retries::inheritResponse);
+        }
         if (attempt.shared()) {
             table.admitNext(entry());
             if (table.status(entry()).readerGranted()) {
@@ -311,10 +317,12 @@ public final class AcquireOperation extends Repairable implements Operation {
             return State.REQUEST;
         }
         result = null;
+        long sentAt = time.nanoTime();
         try {
             result = place != null ? place.await(deadline) : sendAcquire();
             place = result instanceof AcquireResult.Queued queued ? queued.place() : null;
             retries.recordResponse();
+            entry().setRespondedAt(time.nanoTime());
         } catch (BackendException e) {
             if (place != null || e.kind() == BackendException.Kind.UNCLEAR) {
                 attempt.recordUnknownOutcome(time.nanoTime());
@@ -324,6 +332,9 @@ public final class AcquireOperation extends Repairable implements Operation {
                 throw translate(e);
             }
             retries.recordFailure(e);
+            if (retries.failure() == null) {
+                deferLateWaiters(time.nanoTime() - sentAt);
+            }
             if (retries.isUnreportedOutage()) {
                 context.client()
                         .log()
@@ -339,6 +350,16 @@ public final class AcquireOperation extends Repairable implements Operation {
             throw e;
         }
         return result instanceof AcquireResult.Granted ? State.ACCEPT_GRANT : State.EVALUATE;
+    }
+
+    /**
+     * Passes over the waiters that have too little time for a request, after the end of this wait has cut one short. In a
+     * steady stream of callers, each would otherwise get its turn too late, even for a free lock.
+     */
+    private void deferLateWaiters(long tooShort) {
+        if (context.backend().observed().effective().fairness() != Fairness.FIFO) {
+            table.deferWaiters(entry(), time.nanoTime() + 2 * tooShort);
+        }
     }
 
     /** Pauses after this client's time slice, unless the call needs its time for the request. */
@@ -357,7 +378,7 @@ public final class AcquireOperation extends Repairable implements Operation {
     private AcquireResult sendAcquire() throws BackendException, InterruptedException {
         long calledAt = time.nanoTime();
         awaitCleanup();
-        return context.client().limiter().send(retries.sendDeadline(), () -> {
+        return context.limiter().sendAcquire(attempt.name(), retries.sendDeadline(), () -> {
             if (table.isClosed()) {
                 throw new BackendException(BackendException.Kind.UNAVAILABLE, "the client is closed", null);
             }
@@ -386,8 +407,7 @@ public final class AcquireOperation extends Repairable implements Operation {
     }
 
     private ReleaseSignals limited(ReleaseSignals signals) {
-        return (name, mayBeFree, until) -> context.client()
-                .limiter()
+        return (name, mayBeFree, until) -> context.limiter()
                 .send(until, () -> signals.subscribe(name, mayBeFree, retries.subscribeDeadline(time.nanoTime())));
     }
 

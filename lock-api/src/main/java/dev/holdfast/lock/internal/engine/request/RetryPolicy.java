@@ -40,6 +40,7 @@ public final class RetryPolicy {
     private final long limitNanos;
 
     private boolean requested;
+    private boolean responded;
     private long lastResponseAt;
     private int consecutiveFailures;
     private @Nullable BackendException failure;
@@ -69,7 +70,7 @@ public final class RetryPolicy {
 
     /** Returns whether there was a response within the operation timeout, and no failure since. */
     public boolean hasRecentResponse() {
-        return requested && failure == null && time.nanoTime() - lastResponseAt < operationTimeout;
+        return responded && failure == null && time.nanoTime() - lastResponseAt < operationTimeout;
     }
 
     /** Returns whether the latest failure shows an outage that a call without a limit would never report. */
@@ -86,8 +87,15 @@ public final class RetryPolicy {
         return firstResponseDeadline;
     }
 
+    /** Counts the response to a caller that was ahead in the local queue, because a late turn leaves no time for one. */
+    public void inheritResponse(long at) {
+        responded = true;
+        lastResponseAt = at;
+    }
+
     public void recordResponse() {
         requested = true;
+        responded = true;
         lastResponseAt = time.nanoTime();
         consecutiveFailures = 0;
         failure = null;
@@ -100,7 +108,7 @@ public final class RetryPolicy {
     public void recordFailure(BackendException latest) {
         boolean keepEarlierOutcome = failure != null
                 ? Deadlines.hasPassed(time, waitDeadline)
-                : requested && Deadlines.waitEndsAsBusy(time, latest, waitDeadline, lastResponseAt, operationTimeout);
+                : responded && Deadlines.waitEndsAsBusy(time, latest, waitDeadline, lastResponseAt, operationTimeout);
         if (!keepEarlierOutcome) {
             failure = latest;
         }

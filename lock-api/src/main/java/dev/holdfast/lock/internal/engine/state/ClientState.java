@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.engine.state;
 
-import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.internal.engine.task.AsyncPools;
 import dev.holdfast.lock.internal.engine.task.BackgroundLog;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
@@ -13,24 +12,20 @@ public record ClientState(
         ListenerRegistry listeners,
         MaintenanceLoop loop,
         BackgroundLog log,
-        AcquireLimiter limiter,
         ViewHolds views,
         AsyncPools pools,
         QuickPolls quickPolls) {
     public static ClientState create(TimeSource time) {
         MaintenanceLoop loop = new MaintenanceLoop(time);
         BackgroundLog log = new BackgroundLog(time, loop);
-        AcquireLimiter limiter = new AcquireLimiter(time, loop);
         ViewHolds views = new ViewHolds(time, loop, log);
         loop.add(log);
-        loop.add(limiter);
         loop.add(views);
         return new ClientState(
                 new LockTable(),
                 new ListenerRegistry(time),
                 loop,
                 log,
-                limiter,
                 views,
                 new AsyncPools(time),
                 new QuickPolls());

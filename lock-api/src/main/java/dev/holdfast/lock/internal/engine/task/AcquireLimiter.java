@@ -16,7 +16,7 @@ import java.util.function.BooleanSupplier;
  *
  * <p>The limit alone must not make a call fail. When no request has ended for a while, those in flight stop counting,
  * because they may hang on one server while others respond. A caller also goes ahead when half of its time is over,
- * unless a renewal is pending.
+ * unless a renewal is pending. Only while the servers are overloaded does an {@link AdaptiveLimit} turn callers away.
  */
 public final class AcquireLimiter implements MaintenanceLoop.Job {
     public static final int LIMIT = 256;
@@ -34,6 +34,8 @@ public final class AcquireLimiter implements MaintenanceLoop.Job {
 
     private final TimeSource time;
     private final MaintenanceLoop loop;
+    private final AdaptiveLimit underOverload;
+    private final BooleanSupplier renewalPending;
     private final Mutex mutex = new Mutex();
     private final Set<Slot> waiting = new LinkedHashSet<>();
     /** Only the slots that were granted in the current generation count. */
@@ -41,11 +43,20 @@ public final class AcquireLimiter implements MaintenanceLoop.Job {
 
     private int inFlight;
     private long lastGrantAt;
-    private volatile BooleanSupplier renewalPending = () -> false;
 
-    public AcquireLimiter(TimeSource time, MaintenanceLoop loop) {
+    /** @param renewalPending the condition under which no caller may exceed the limit */
+    public AcquireLimiter(
+            TimeSource time, MaintenanceLoop loop, AdaptiveLimit underOverload, BooleanSupplier renewalPending) {
         this.time = time;
         this.loop = loop;
+        this.underOverload = underOverload;
+        this.renewalPending = renewalPending;
+    }
+
+    /** Like {@link #send}, for a request whose response time shows the load of the lock's server. */
+    public <T> T sendAcquire(String name, long deadline, Request<T> request)
+            throws BackendException, InterruptedException {
+        return underOverload.send(name, deadline, () -> send(deadline, request));
     }
 
     /**
@@ -74,11 +85,6 @@ public final class AcquireLimiter implements MaintenanceLoop.Job {
         return time.await(slot.granted, now + (deadline - now) / 2)
                 || !renewalPending.getAsBoolean()
                 || time.await(slot.granted, deadline);
-    }
-
-    /** Sets the condition under which no caller may exceed the limit. */
-    public void holdBackWhile(BooleanSupplier condition) {
-        renewalPending = condition;
     }
 
     private boolean enter(Slot slot) {
@@ -141,6 +147,7 @@ public final class AcquireLimiter implements MaintenanceLoop.Job {
 
     /** Wakes all waiting callers, because the client is closing. */
     public void wakeAll() {
+        underOverload.close();
         mutex.run(() -> {
             waiting.forEach(this::grant);
             waiting.clear();

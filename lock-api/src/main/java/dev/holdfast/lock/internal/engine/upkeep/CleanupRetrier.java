@@ -1,5 +1,6 @@
 package dev.holdfast.lock.internal.engine.upkeep;
 
+import dev.holdfast.lock.internal.engine.task.AdaptiveLimit;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.internal.BoundedExecutor;
@@ -32,9 +33,13 @@ import org.jspecify.annotations.Nullable;
  * since its last request, because a confirmed release proves nothing while the acquire request may still arrive. The
  * server checks the owner ID at every step, so a retry never affects another holder.
  *
+ * <p>The first confirmation is repeated soon, because it may have overtaken the acquire on another connection. After the
+ * second, a late arrival grows ever less likely, so each delay is the task's age, up to a last try just before the expiry.
+ *
  * <p>The first try of a task usually frees the lock, so as many of them run at once as the client admits acquires (rule
  * X7). A call can still end sooner than its cleanup, so acquires wait while the first tries are {@linkplain #isBehind
- * behind}. Repetitions have their own, smaller pool and never delay a first try.
+ * behind}. Repetitions have their own, smaller pool and never delay a first try. All tries obey an {@link
+ * AdaptiveLimit} that is separate from that of the acquires, so that neither can starve the other.
  */
 public final class CleanupRetrier {
     private static final int REPETITION_THREADS = 32;
@@ -49,6 +54,7 @@ public final class CleanupRetrier {
     private final LockBackend backend;
     private final HoldModel holdModel;
     private final MaintenanceLoop loop;
+    private final AdaptiveLimit underOverload;
     private final BoundedExecutor firstTries;
     private final BoundedExecutor repetitions;
     private final Set<Task> tasks = ConcurrentHashMap.newKeySet();
@@ -66,6 +72,7 @@ public final class CleanupRetrier {
         this.backend = backend;
         this.holdModel = holdModel;
         this.loop = loop;
+        this.underOverload = new AdaptiveLimit(time, backend, config.operationTimeout());
         this.firstTries = new BoundedExecutor(time, AcquireLimiter.LIMIT);
         this.repetitions = new BoundedExecutor(time, REPETITION_THREADS);
         this.respondingUntil = time.nanoTime();
@@ -89,6 +96,7 @@ public final class CleanupRetrier {
     /** Tries each unfinished task one last time. Returns a future that completes when all have been tried. */
     public CompletableFuture<Void> finish() {
         retriesEnded = true;
+        underOverload.close();
         List<CompletableFuture<Void>> tries = new ArrayList<>();
         for (Task task : tasks) {
             CompletableFuture<Void> tried = new CompletableFuture<>();
@@ -110,6 +118,7 @@ public final class CleanupRetrier {
     public void close() {
         retriesEnded = true;
         closed = true;
+        underOverload.close();
     }
 
     /**
@@ -142,9 +151,15 @@ public final class CleanupRetrier {
             tasks.remove(task);
             return;
         }
-        long delay = task.delay;
-        task.delay = Math.min(2 * delay, maxDelay(task));
-        time.schedule(task::submit, time.nanoTime() + delay);
+        long now = time.nanoTime();
+        long usual = now + task.delay;
+        task.delay = Math.min(2 * task.delay, maxDelay(task));
+        time.schedule(task::submit, task.confirmations > 1 ? Deadlines.later(usual, backedOff(task, now)) : usual);
+    }
+
+    /** Returns the time of the next try for a task that only guards against a late request. */
+    private static long backedOff(Task task, long now) {
+        return Deadlines.earlier(now + (now - task.startedAt), task.attempt.expiresOnServerAt() - USUAL_MAX_DELAY);
     }
 
     /** The delay grows with the task's age, so that a lease of a day does not cost two requests per second. */
@@ -159,6 +174,7 @@ public final class CleanupRetrier {
         try {
             return task.hold != null ? tryRelease(task, task.hold) : tryAbandon(task);
         } catch (Throwable e) {
+            task.confirmations = 0;
             // Any exception, even one caused by a bug in the backend, leaves the outcome unknown.
             Log.LOGGER.log(
                     System.Logger.Level.DEBUG, () -> "Cleanup of lock " + task.attempt + " was not confirmed", e);
@@ -181,22 +197,47 @@ public final class CleanupRetrier {
         CompletableFuture<Void> renewal = lock == null ? null : lock.renewalInFlight();
         // On some backends the renewal could recreate the lock after its release.
         boolean renewalEnded = renewal == null || time.await(renewal, config.operationDeadline());
-        boolean confirmed = !closed && hold.release(config.operationDeadline()) != ReleaseOutcome.UNKNOWN;
-        return confirmed && renewalEnded && !attempt.mayStillTakeEffect(time.nanoTime());
+        send(task, deadline -> {
+            if (hold.release(deadline) == ReleaseOutcome.UNKNOWN) {
+                throw new BackendException(BackendException.Kind.UNCLEAR, "the release got no response", null);
+            }
+            return true;
+        });
+        task.confirmations = renewalEnded ? task.confirmations + 1 : 0;
+        return renewalEnded && !attempt.mayStillTakeEffect(time.nanoTime());
     }
 
     private boolean tryAbandon(Task task) throws BackendException, InterruptedException {
-        long deadline = config.operationDeadline();
-        Place place = task.placeToLeave.getAndSet(null);
-        if (place != null) {
-            place.leave(deadline);
-        }
-        return backend.abandon(task.attempt, deadline);
+        boolean complete = send(task, deadline -> {
+            Place place = task.placeToLeave.getAndSet(null);
+            if (place != null) {
+                place.leave(deadline);
+            }
+            return backend.abandon(task.attempt, deadline);
+        });
+        // In a session, a late grant would not expire, and an incomplete cleanup may still be in flight.
+        task.confirmations = holdModel == HoldModel.LEASE ? task.confirmations + 1 : 0;
+        return complete;
+    }
+
+    private boolean send(Task task, Cleanup cleanup) throws BackendException, InterruptedException {
+        // Unlike a caller, a cleanup has its whole timeout, however long it has waited for the limit.
+        long noHurry = config.operationDeadline() + config.operationTimeout();
+        return underOverload.send(task.attempt.name(), noHurry, () -> {
+            if (closed) {
+                throw new BackendException(BackendException.Kind.UNAVAILABLE, "the client is closed", null);
+            }
+            return cleanup.send(config.operationDeadline());
+        });
     }
 
     /** Only a lease expires by itself. A lock that is held by a session or a connection needs an explicit release. */
     private boolean hasExpired(LockAttempt attempt) {
         return holdModel == HoldModel.LEASE && Deadlines.hasPassed(time, attempt.expiresOnServerAt());
+    }
+
+    private interface Cleanup {
+        boolean send(long deadline) throws BackendException, InterruptedException;
     }
 
     private final class Task extends Repairable implements Runnable {
@@ -213,6 +254,8 @@ public final class CleanupRetrier {
 
         final long startedAt = time.nanoTime();
         volatile long delay = FIRST_DELAY;
+        /** How many tries in a row the server has confirmed. */
+        volatile int confirmations;
 
         Task(LockAttempt attempt, @Nullable Hold hold, @Nullable Place place) {
             this.attempt = attempt;
