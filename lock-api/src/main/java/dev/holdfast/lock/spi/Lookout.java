@@ -11,7 +11,7 @@ import java.util.function.Function;
  *
  * <p>A backend calls {@link #probePeriodically()} once it is open, {@link #again()} whenever it may be talking to a
  * different server process, and {@link #awaitProbe} before it reports a grant. One probe runs at a time, and a failed
- * probe is retried every second until {@link #close()}.
+ * probe is retried until {@link #close()}: after a second, or after up to ten if it was slow.
  *
  * <p>This class is thread-safe. Only {@link #awaitProbe} blocks.
  */

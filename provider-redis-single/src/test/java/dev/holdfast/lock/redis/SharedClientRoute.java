@@ -67,6 +67,11 @@ final class SharedClientRoute implements Route {
     }
 
     @Override
+    public void limitRequests(int perSecond, Duration pause) {
+        link.limitRequests(perSecond, pause);
+    }
+
+    @Override
     public void dropNextReply() {
         link.dropNextReply();
     }

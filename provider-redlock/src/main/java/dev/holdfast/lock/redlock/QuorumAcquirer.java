@@ -121,7 +121,7 @@ final class QuorumAcquirer {
         votes.await(
                 tally -> tally.isAcquireDecided()
                         || (tally.quorumResponded() && (callerRetries || !votes.mayReachQuorum())),
-                Deadlines.earlier(now + Math.min(settings.responseTimeout(), lease.toNanos() / 4), deadline));
+                Deadlines.earlier(now + lease.toNanos() / 4, deadline));
         return votes.close();
     }
 

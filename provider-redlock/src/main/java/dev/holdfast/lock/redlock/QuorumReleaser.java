@@ -60,14 +60,14 @@ final class QuorumReleaser {
     }
 
     /**
-     * Releases any votes that earlier attempts with the same owner ID may have left on any node, and returns whether a
-     * quorum has responded.
+     * Releases any votes that earlier attempts with the same owner ID may have left on any node.
+     *
+     * @throws BackendException if no quorum has responded
      */
-    boolean abandon(QuorumAttempt attempt, long deadline) throws InterruptedException {
+    void abandon(QuorumAttempt attempt, long deadline) throws BackendException, InterruptedException {
         QuorumRequest request = nodes.broadcast(RedlockScripts.RELEASE, attempt.releaseArguments(true));
         request.awaitAll(nodeDeadline(deadline));
-        request.await(Tally::quorumResponded, deadline);
-        return request.close().quorumResponded();
+        request.requireQuorum(deadline);
     }
 
     /** Makes the votes of a held lock expire after this time. */

@@ -202,9 +202,10 @@ final class RedlockBackend implements LockBackend, ReleaseSignals, RenewTogether
     }
 
     @Override
-    public boolean abandon(AcquireAttempt request, long deadline) throws InterruptedException {
+    public boolean abandon(AcquireAttempt request, long deadline) throws BackendException, InterruptedException {
         // The rollback of each failed attempt covers silent nodes and late vote requests; see PendingReleases.
-        return releaser.abandon(newAttempt(request), deadline);
+        releaser.abandon(newAttempt(request), deadline);
+        return true;
     }
 
     @Override

@@ -138,7 +138,7 @@ record RedlockSettings(
         return Math.max(MIN_OPEN_TIMEOUT.toNanos(), operationTimeout);
     }
 
-    /** Returns how long an attempt waits for a quorum to respond, and a connection for its oldest response. */
+    /** Returns how long a connection waits for its oldest response. */
     long responseTimeout() {
         return shortestLease();
     }

@@ -67,6 +67,16 @@ public interface Route extends AutoCloseable {
     }
 
     /**
+     * Forwards the requests of all connections in their order of arrival and at most at this rate, like a server with
+     * little capacity. A request is forwarded even if its client has given up.
+     *
+     * @param pause the time from now during which no further request is forwarded
+     */
+    default void limitRequests(int perSecond, Duration pause) {
+        throw new MissingHook("Route.limitRequests");
+    }
+
+    /**
      * Discards all traffic on the existing connections without closing them, as a NAT does after it has forgotten a
      * connection. New connections work.
      */

@@ -46,14 +46,15 @@ record OpenBackend(
         GuaranteeMonitor guarantees = new GuaranteeMonitor(config, backend, client, atOpen);
         LeakDetector leaks = new LeakDetector(config.time(), client.log(), leaseFactory);
         TokenValidator tokens = new TokenValidator(backend);
-        CleanupRetrier cleanup = new CleanupRetrier(config, backend, holdModel, loop);
+        AdaptiveLimit cleanupLimit = new AdaptiveLimit(config.time(), backend, config.operationTimeout(), null);
+        CleanupRetrier cleanup = new CleanupRetrier(config, backend, holdModel, loop, cleanupLimit);
         LeaseRenewer renewer = new LeaseRenewer(config, backend, loop);
         PollingGaps gaps = new PollingGaps(backend, atOpen.effective());
         Releaser releaser = new Releaser(config, backend, holdModel, client, tokens, renewer, cleanup, gaps);
         GrantAcceptor grants = new GrantAcceptor(config, table, guarantees, tokens, renewer, releaser, cleanup, leaks);
         AttemptCanceller canceller = new AttemptCanceller(config, table, cleanup);
-        AdaptiveLimit underOverload = new AdaptiveLimit(config.time(), backend, config.operationTimeout());
-        AcquireLimiter limiter = new AcquireLimiter(config.time(), loop, underOverload, renewer::isRenewalPending);
+        AdaptiveLimit acquireLimit = new AdaptiveLimit(config.time(), backend, config.operationTimeout(), cleanupLimit);
+        AcquireLimiter limiter = new AcquireLimiter(config.time(), loop, acquireLimit, renewer::isRenewalPending);
         loop.add(limiter);
         loop.add(renewer);
         loop.add(guarantees);

@@ -198,6 +198,11 @@ public final class MemoryServer {
             connection.setLatency(each);
         }
 
+        /** Delivers requests in order and at most at this rate, beginning after the pause. */
+        public void limitRequests(int perSecond, Duration pause) {
+            connection.limitRequests(perSecond, time.nanoTime() + pause.toNanos());
+        }
+
         /** Drops the response to the next request. The server still executes the request. */
         public void dropNextReply() {
             connection.dropNextResponse();

@@ -1,5 +1,6 @@
 package dev.holdfast.lock.internal.memory;
 
+import java.util.concurrent.atomic.AtomicLong;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
@@ -36,6 +37,11 @@ final class SimulatedConnection {
     private volatile boolean disconnected;
     private volatile Duration latency = Duration.ZERO;
 
+    /** The time between two requests at the server, in nanoseconds, or zero without a limit. */
+    private volatile long serviceTime;
+
+    private final AtomicLong idleAt = new AtomicLong();
+
     SimulatedConnection(MemoryServer server) {
         this.server = server;
     }
@@ -54,6 +60,11 @@ final class SimulatedConnection {
 
     void setLatency(Duration oneWay) {
         latency = oneWay;
+    }
+
+    void limitRequests(int perSecond, long from) {
+        idleAt.set(from);
+        serviceTime = Duration.ofSeconds(1).toNanos() / perSecond;
     }
 
     void dropNextResponse() {
@@ -84,6 +95,7 @@ final class SimulatedConnection {
         dropNextResponse.set(false);
         delayNextRequest = false;
         latency = Duration.ZERO;
+        serviceTime = 0;
     }
 
     /** Delivers the pending requests, unless the connection is stalled or the server is paused. */
@@ -119,9 +131,13 @@ final class SimulatedConnection {
                     Kind.UNAVAILABLE, server.isDown() ? "the memory server is down" : "the link is cut", null);
         }
         Supplier<T> request = () -> server.execute(operation, name, body);
-        if (!awaitLatency(clock, deadline)) {
+        long transit = latency.toNanos() + queueTime(clock);
+        long arrival = clock.nanoTime() + transit;
+        if (!awaitTransit(clock, transit, deadline)) {
             // The request is still in flight, and arrives after its caller has given up.
-            clock.schedule(() -> executeIfUp(request, new CompletableFuture<>()), clock.nanoTime() + latency.toNanos());
+            clock.schedule(
+                    () -> executeIfUp(request, new CompletableFuture<>()),
+                    Deadlines.later(arrival, clock.nanoTime() + latency.toNanos()));
             throw timeout();
         }
         requireUnbroken();
@@ -134,20 +150,26 @@ final class SimulatedConnection {
         boolean dropResponse = dropNextResponse.getAndSet(false);
         T response = request.get();
         requireUnbroken();
-        if (dropResponse || stalled || !awaitLatency(clock, deadline)) {
+        if (dropResponse || stalled || !awaitTransit(clock, latency.toNanos(), deadline)) {
             clock.await(new CompletableFuture<>(), deadline);
             throw timeout();
         }
         return response;
     }
 
+    /** Queues a request at the limited rate, and returns how many nanoseconds it waits. */
+    private long queueTime(TimeSource clock) {
+        long each = serviceTime;
+        long now = clock.nanoTime();
+        return each == 0 ? 0 : idleAt.updateAndGet(idle -> Deadlines.later(idle, now) + each) - now;
+    }
+
     /** Waits for one message to cross the network, and returns false if the deadline comes first. */
-    private boolean awaitLatency(TimeSource clock, long deadline) throws InterruptedException {
-        Duration oneWay = latency;
-        if (oneWay.isZero()) {
+    private static boolean awaitTransit(TimeSource clock, long nanos, long deadline) throws InterruptedException {
+        if (nanos == 0) {
             return true;
         }
-        long arrival = clock.nanoTime() + oneWay.toNanos();
+        long arrival = clock.nanoTime() + nanos;
         clock.await(new CompletableFuture<>(), Deadlines.earlier(arrival, deadline));
         return Deadlines.hasPassed(clock, arrival);
     }
@@ -173,7 +195,7 @@ final class SimulatedConnection {
         if (!withheld) {
             return request.get();
         }
-        if (!clock.await(response, deadline) || !awaitLatency(clock, deadline)) {
+        if (!clock.await(response, deadline) || !awaitTransit(clock, latency.toNanos(), deadline)) {
             throw timeout();
         }
         return response.join();

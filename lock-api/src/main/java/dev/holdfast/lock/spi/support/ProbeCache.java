@@ -14,7 +14,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A backend calls {@link #probePeriodically()} once it is open, {@link #invalidate()} whenever it may be talking to
  * a different server process, and {@link #awaitProbe} before it reports a grant. One probe runs at a time, and a failed
- * probe is retried every second until {@link #close()}. If the time source refuses the retry, as it may while the heap
+ * probe is retried until {@link #close()}: after a second, or after up to ten if it was slow.
+ *
+ * <p>If the time source refuses the retry, as it may while the heap
  * is full, the next call of {@link #observed()}, {@link #invalidate()} or {@link #awaitProbe} resumes probing.
  *
  * <p>This class is thread-safe. Only {@link #awaitProbe} blocks.
@@ -247,6 +249,7 @@ public final class ProbeCache<S> {
         } finally {
             mutex.unlock();
         }
+        long startedAt = time.nanoTime();
         boolean succeeded = false;
         try {
             probe.run();
@@ -254,16 +257,16 @@ public final class ProbeCache<S> {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (BackendException | RuntimeException | Error e) {
-            LOG.log(LOG_LEVEL, "Probing the servers failed; retrying within 1 s", e);
+            LOG.log(LOG_LEVEL, "Probing the servers failed; retrying", e);
         } finally {
-            if (finish(succeeded)) {
+            if (finish(succeeded, time.nanoTime() - startedAt)) {
                 launch();
             }
         }
     }
 
     /** Ends a probe, and returns whether the caller must launch the next one. */
-    private boolean finish(boolean succeeded) {
+    private boolean finish(boolean succeeded, long duration) {
         mutex.lock();
         try {
             running = false;
@@ -272,7 +275,9 @@ public final class ProbeCache<S> {
                 return begin();
             }
             if (failed || periodic) {
-                schedule(failed ? MIN_INTERVAL : MAX_INTERVAL);
+                // Probes that time out must not keep a slow server overloaded (rule X9).
+                long retry = Math.max(MIN_INTERVAL, Math.min(MAX_INTERVAL, 4 * duration));
+                schedule(failed ? retry : MAX_INTERVAL);
             }
             if (succeeded) {
                 outdated = false;

@@ -91,6 +91,7 @@ public final class Link implements AutoCloseable {
             state.gate = null;
             state.delivered = true;
             state.delayNanos = 0;
+            state.rate = null;
             List.copyOf(state.connections).forEach(LinkConnection::heal);
         });
     }
@@ -98,6 +99,11 @@ public final class Link implements AutoCloseable {
     /** Adds the given latency in each direction. */
     public void delay(Duration each) {
         state.change(() -> state.delayNanos = each.toNanos());
+    }
+
+    /** Forwards each further request when the schedule has served it. */
+    void limitRequests(RequestRate rate) {
+        state.change(() -> state.rate = rate);
     }
 
     /** Discards all traffic on the existing connections without closing them. New connections work. */

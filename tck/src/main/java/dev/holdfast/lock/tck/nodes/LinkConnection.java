@@ -150,10 +150,12 @@ final class LinkConnection {
                 state.droppedBytes += count;
                 return false;
             }
-            if (flow.chunks.isEmpty() && state.delayNanos == 0 && !isBlocked(flow)) {
+            RequestRate rate = flow == upstream && count > 0 ? state.rate : null;
+            if (flow.chunks.isEmpty() && state.delayNanos == 0 && rate == null && !isBlocked(flow)) {
                 return true;
             }
-            flow.chunks.add(new Chunk(Arrays.copyOf(buffer, count), System.nanoTime() + state.delayNanos));
+            long servedAt = rate == null ? System.nanoTime() : rate.enqueue();
+            flow.chunks.add(new Chunk(Arrays.copyOf(buffer, count), servedAt + state.delayNanos));
             flow.changed.signalAll();
             needsSender = !flow.hasSender;
             flow.hasSender = true;

@@ -111,6 +111,13 @@ public final class LinkRoute implements Route {
         link(index, "Route.delayNode").delay(each);
     }
 
+    /** The links share the rate, which therefore counts the copies of a request that several nodes get. */
+    @Override
+    public void limitRequests(int perSecond, Duration pause) {
+        RequestRate rate = new RequestRate(perSecond, pause);
+        links.forEach(link -> link.limitRequests(rate));
+    }
+
     @Override
     public void cutNode(int index) {
         link(index, "Route.cutNode").cut();

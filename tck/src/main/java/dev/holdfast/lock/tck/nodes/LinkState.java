@@ -32,6 +32,9 @@ final class LinkState {
     @Nullable
     RequestGate gate;
 
+    @Nullable
+    RequestRate rate;
+
     /** The first requests that the latest delay held back. They outlast the delay, so that a report can show them. */
     final List<byte[]> heldRequests = new ArrayList<>();
 

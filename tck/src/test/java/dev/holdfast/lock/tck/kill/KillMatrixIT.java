@@ -294,6 +294,6 @@ class KillMatrixIT {
     }
 
     private static boolean isFaultCheck(String check) {
-        return check.matches("(G\\d|W13|N7|X7|X8)_.*");
+        return check.matches("(G\\d|W13|N7|X7|X8|X9)_.*");
     }
 }

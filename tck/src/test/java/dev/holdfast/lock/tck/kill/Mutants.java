@@ -23,6 +23,13 @@ final class Mutants {
                         "had left",
                         "X7_cleanupKeepsUpWithCallsThatTimeOut"),
                 Mutant.of(
+                        "keeps sending to a silent server",
+                        "internal/engine/task/AdaptiveLimit.java",
+                        "limit = 1;",
+                        "limit = AcquireLimiter.LIMIT;",
+                        "of the calls succeeded",
+                        "X9_overloadEndsWithItsCause"),
+                Mutant.of(
                         "grants a lock to each departed waiter in turn",
                         "internal/memory/MemoryLockTable.java",
                         "if (admitted && next.isPresent()) {",

@@ -36,15 +36,23 @@ public final class AdaptiveLimit {
     private final TimeSource time;
     private final LockBackend backend;
     private final long timeout;
+    private final @Nullable AdaptiveLimit cleanups;
     private final Mutex mutex = new Mutex();
     /** The shards with a recent timeout. Changed only under the mutex, which also guards their fields. */
     private final Map<Object, Shard> shards = new ConcurrentHashMap<>();
 
     private volatile long respondedAt;
+    private volatile long latestResponseTime;
     private volatile boolean closed;
 
-    /** @param timeout the operation timeout, in nanoseconds */
-    public AdaptiveLimit(TimeSource time, LockBackend backend, long timeout) {
+    /**
+     * Creates a limit that is not reduced.
+     *
+     * @param timeout the operation timeout, in nanoseconds
+     * @param cleanups the limit of the requests that undo these, which learns of their timeouts before it sends any
+     */
+    public AdaptiveLimit(TimeSource time, LockBackend backend, long timeout, @Nullable AdaptiveLimit cleanups) {
+        this.cleanups = cleanups;
         this.time = time;
         this.backend = backend;
         this.timeout = timeout;
@@ -88,7 +96,7 @@ public final class AdaptiveLimit {
         } catch (BackendException e) {
             // A quick failure is no timeout, or one of the short requests at the end of a wait.
             if (e.isOutage() && time.nanoTime() - sentAt >= timeout / 10) {
-                mutex.run(() -> recordTimeout(key, name, sentAt, e));
+                recordTimeout(key, name, sentAt, e);
             }
             throw e;
         }
@@ -97,13 +105,19 @@ public final class AdaptiveLimit {
     }
 
     private void recordTimeout(Object key, String name, long sentAt, BackendException failure) {
-        shards.values().removeIf(Shard::isForgotten);
-        shards.computeIfAbsent(key, unknown -> new Shard(failure)).recordTimeout(name, sentAt, failure);
+        mutex.run(() -> {
+            shards.values().removeIf(Shard::isForgotten);
+            shards.computeIfAbsent(key, unknown -> new Shard(failure)).recordTimeout(name, sentAt, failure);
+        });
+        if (cleanups != null) {
+            cleanups.recordTimeout(key, name, sentAt, failure);
+        }
     }
 
     private void recordResponse(Object key, long sentAt) {
         long now = time.nanoTime();
         respondedAt = now;
+        latestResponseTime = now - sentAt;
         Shard shard = shards.get(key);
         if (shard == null) {
             return;
@@ -151,12 +165,12 @@ public final class AdaptiveLimit {
 
         private volatile BackendException failure;
         private long silentSince;
+        private long timedOutAt;
         private long rememberedUntil;
         private int limit = AcquireLimiter.LIMIT;
         private int inFlight;
-        private long latestResponseTime;
         /** The estimate of a response time without a queue, so that a slow network does not count as overload. */
-        private long shortestResponseTime = timeout;
+        private long usualResponseTime = latestResponseTime;
 
         Shard(BackendException failure) {
             this.failure = failure;
@@ -164,6 +178,7 @@ public final class AdaptiveLimit {
 
         void recordTimeout(String name, long sentAt, BackendException latest) {
             failure = latest;
+            timedOutAt = time.nanoTime();
             remember();
             if (silentNames.isEmpty()) {
                 silentSince = Deadlines.later(sentAt, respondedAt);
@@ -181,9 +196,10 @@ public final class AdaptiveLimit {
             if (!isReduced()) {
                 return;
             }
-            latestResponseTime = responseTime;
-            shortestResponseTime = Math.min(shortestResponseTime, responseTime);
-            if (responseTime - shortestResponseTime < timeout / 4) {
+            usualResponseTime = Math.min(usualResponseTime, responseTime);
+            // The tolerance grows, so that a server that has become slower for good does not keep a low limit.
+            long tolerance = timeout / 8 + (time.nanoTime() - timedOutAt) / 32;
+            if (responseTime - usualResponseTime < tolerance) {
                 limit++;
             } else {
                 limit = Math.max(1, limit - 1);

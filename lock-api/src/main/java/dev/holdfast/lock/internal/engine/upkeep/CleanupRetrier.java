@@ -66,13 +66,13 @@ public final class CleanupRetrier {
     private volatile boolean retriesEnded;
     private volatile boolean closed;
 
-    public CleanupRetrier(EngineConfig config, LockBackend backend, HoldModel holdModel, MaintenanceLoop loop) {
+    public CleanupRetrier(EngineConfig config, LockBackend backend, HoldModel holdModel, MaintenanceLoop loop, AdaptiveLimit underOverload) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;
         this.holdModel = holdModel;
         this.loop = loop;
-        this.underOverload = new AdaptiveLimit(time, backend, config.operationTimeout());
+        this.underOverload = underOverload;
         this.firstTries = new BoundedExecutor(time, AcquireLimiter.LIMIT);
         this.repetitions = new BoundedExecutor(time, REPETITION_THREADS);
         this.respondingUntil = time.nanoTime();

@@ -338,14 +338,14 @@ final class PipelineQueue {
         mutex.run(() -> silenceToleratedUntil = Deadlines.later(silenceToleratedUntil, deadline));
     }
 
-    /** Doubles the response timeout until a script gets a response within the original timeout. */
+    /** Doubles the response timeout until a script gets a response within a quarter of the original timeout. */
     void doubleTimeout() {
         mutex.run(() -> timeoutFactor = Math.min(2 * timeoutFactor, MAX_TIMEOUT_FACTOR));
     }
 
     /** Ignores INFO, which can be prompt while writes are slow. */
     private boolean isPromptScript(PipelinedRequest answered) {
-        return answered.isScript() && time.nanoTime() - answered.sentAt < responseTimeout;
+        return answered.isScript() && time.nanoTime() - answered.sentAt < responseTimeout / 4;
     }
 
     private long timeoutAt(PipelinedRequest request) {

@@ -21,7 +21,7 @@ public enum Category {
     private static final Set<String> LIVENESS_RULES = Set.of(
             "E3", "E4", "W2", "W5", "W6", "W8", "W9", "W10", "W11", "W12", "L8", "L9", "N1", "N3", "N5", "N6", "R3",
             "R6", "S3", "S5", "S6", "X2", "X3", "X4", "X5", "X6", "C1", "C2", "C5", "C6", "C7", "C8", "G3", "G4", "G5",
-            "G7", "W13", "N7", "X7", "X8", "P1", "P3", "P5", "K2", "A1", "A2", "T1", "H4");
+            "G7", "W13", "N7", "X7", "X8", "X9", "P1", "P3", "P5", "K2", "A1", "A2", "T1", "H4");
 
     /** Classifies a check as safety if it cites any safety rule, and otherwise by its first rule. */
     static Category of(List<String> rules) {
