@@ -22,6 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -89,6 +90,7 @@ class ScriptedProvider implements LockProvider {
     volatile @Nullable RenewScript renewing;
     volatile @Nullable Administration administration;
     volatile @Nullable BackendException openFailure;
+    volatile Function<String, Object> shardOf = name -> "";
     volatile int contenders = 1;
     volatile boolean scopeServer;
     volatile boolean shortensLeases;
@@ -219,6 +221,11 @@ class ScriptedProvider implements LockProvider {
         @Override
         public int contendersPerName() {
             return contenders;
+        }
+
+        @Override
+        public Object shardOf(String name) {
+            return shardOf.apply(name);
         }
 
         @Override

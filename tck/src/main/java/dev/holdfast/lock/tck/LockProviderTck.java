@@ -28,6 +28,7 @@ import dev.holdfast.lock.tck.internal.checks.MinimumHoldChecks;
 import dev.holdfast.lock.tck.internal.checks.NamesChecks;
 import dev.holdfast.lock.tck.internal.checks.NemesisChecks;
 import dev.holdfast.lock.tck.internal.checks.NodeLossChecks;
+import dev.holdfast.lock.tck.internal.checks.OverloadChecks;
 import dev.holdfast.lock.tck.internal.checks.PermitChecks;
 import dev.holdfast.lock.tck.internal.checks.ReentrancyChecks;
 import dev.holdfast.lock.tck.internal.checks.ReleaseChecks;
@@ -186,7 +187,7 @@ public abstract class LockProviderTck {
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)
-    final class Errors implements ErrorsChecks, UnknownOutcomeChecks, TemporaryStateChecks {}
+    final class Errors implements ErrorsChecks, UnknownOutcomeChecks, TemporaryStateChecks, OverloadChecks {}
 
     @Nested
     @Execution(ExecutionMode.CONCURRENT)

@@ -1,7 +1,5 @@
 package dev.holdfast.lock.internal.engine;
 
-import dev.holdfast.lock.internal.engine.task.AdaptiveLimit;
-import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.internal.engine.acquire.AcquireOperation;
@@ -12,6 +10,8 @@ import dev.holdfast.lock.internal.engine.request.OwnerIds;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.LeaseHandle;
 import dev.holdfast.lock.internal.engine.state.LockTable;
+import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
+import dev.holdfast.lock.internal.engine.task.AdaptiveLimit;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
 import dev.holdfast.lock.internal.engine.upkeep.CleanupRetrier;
 import dev.holdfast.lock.internal.engine.upkeep.GuaranteeMonitor;

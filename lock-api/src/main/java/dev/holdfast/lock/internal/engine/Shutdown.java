@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.engine;
 
-import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.LeaseLoss;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.ReleaseOutcome;
@@ -13,6 +12,7 @@ import dev.holdfast.lock.internal.engine.request.EngineErrors;
 import dev.holdfast.lock.internal.engine.state.ActivityLog;
 import dev.holdfast.lock.internal.engine.state.ClientState;
 import dev.holdfast.lock.internal.engine.state.HeldLock;
+import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.internal.engine.task.Waits;
 import dev.holdfast.lock.internal.engine.upkeep.BulkRelease;
 import dev.holdfast.lock.internal.engine.upkeep.CleanupRetrier;
@@ -71,7 +71,13 @@ final class Shutdown {
     private boolean reported;
     private boolean interrupted;
 
-    Shutdown(EngineConfig config, LockBackend backend, ClientState client, AcquireLimiter limiter, Releaser releaser, CleanupRetrier cleanup) {
+    Shutdown(
+            EngineConfig config,
+            LockBackend backend,
+            ClientState client,
+            AcquireLimiter limiter,
+            Releaser releaser,
+            CleanupRetrier cleanup) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;

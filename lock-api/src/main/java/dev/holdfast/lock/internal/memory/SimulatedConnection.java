@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.memory;
 
-import java.util.concurrent.atomic.AtomicLong;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.BackendException.Kind;
 import dev.holdfast.lock.spi.TimeSource;
@@ -12,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /**

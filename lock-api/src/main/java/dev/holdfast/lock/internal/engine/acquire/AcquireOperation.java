@@ -1,7 +1,6 @@
 package dev.holdfast.lock.internal.engine.acquire;
 
 import dev.holdfast.lock.Fairness;
-import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LockException;
 import dev.holdfast.lock.LockUnavailableException;
@@ -23,6 +22,7 @@ import dev.holdfast.lock.internal.engine.state.QueuePosition;
 import dev.holdfast.lock.internal.engine.state.ReleaseSubscription;
 import dev.holdfast.lock.internal.engine.state.WaitQueue;
 import dev.holdfast.lock.internal.engine.state.Waiter;
+import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
 import dev.holdfast.lock.internal.engine.task.Repairable;
 import dev.holdfast.lock.internal.engine.task.Waits;
 import dev.holdfast.lock.internal.engine.upkeep.CleanupRetrier;

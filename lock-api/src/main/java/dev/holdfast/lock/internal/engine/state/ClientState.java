@@ -22,12 +22,6 @@ public record ClientState(
         loop.add(log);
         loop.add(views);
         return new ClientState(
-                new LockTable(),
-                new ListenerRegistry(time),
-                loop,
-                log,
-                views,
-                new AsyncPools(time),
-                new QuickPolls());
+                new LockTable(), new ListenerRegistry(time), loop, log, views, new AsyncPools(time), new QuickPolls());
     }
 }

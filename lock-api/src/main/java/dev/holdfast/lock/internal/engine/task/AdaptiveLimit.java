@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A server works through its backlog even after the callers have gone, and each of those requests must be undone. A
  * client that kept sending would therefore keep the server overloaded long after the cause has ended.
  *
- * <p>When a server has fallen silent, its limit drops to one. Each quick response then raises the limit by one, and each
- * response that waited in the server's queue lowers it by one. Meanwhile the newest caller goes first, because it has
+ * <p>When a server has fallen silent, its limit drops to one. Each quick response then raises the limit by one, each
+ * response that waited in the server's queue lowers it by one, and each timeout halves it. Meanwhile the newest caller goes first, because it has
  * the most time left. Requests to a server that responds pass without a lock, and each shard has its own limit.
  */
 public final class AdaptiveLimit {
@@ -188,6 +188,8 @@ public final class AdaptiveLimit {
             }
             if (silentNames.size() == SILENT_NAMES && Deadlines.hasPassed(time, silentSince + timeout / 2)) {
                 limit = 1;
+            } else if (isReduced()) {
+                limit = Math.max(1, limit / 2);
             }
         }
 

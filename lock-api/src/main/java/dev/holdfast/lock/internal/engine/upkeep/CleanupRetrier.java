@@ -1,6 +1,5 @@
 package dev.holdfast.lock.internal.engine.upkeep;
 
-import dev.holdfast.lock.internal.engine.task.AdaptiveLimit;
 import dev.holdfast.lock.HoldModel;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.internal.BoundedExecutor;
@@ -9,6 +8,7 @@ import dev.holdfast.lock.internal.engine.request.EngineConfig;
 import dev.holdfast.lock.internal.engine.state.HeldLock;
 import dev.holdfast.lock.internal.engine.state.LockAttempt;
 import dev.holdfast.lock.internal.engine.task.AcquireLimiter;
+import dev.holdfast.lock.internal.engine.task.AdaptiveLimit;
 import dev.holdfast.lock.internal.engine.task.MaintenanceLoop;
 import dev.holdfast.lock.internal.engine.task.Repairable;
 import dev.holdfast.lock.spi.AcquireResult.Place;
@@ -66,7 +66,12 @@ public final class CleanupRetrier {
     private volatile boolean retriesEnded;
     private volatile boolean closed;
 
-    public CleanupRetrier(EngineConfig config, LockBackend backend, HoldModel holdModel, MaintenanceLoop loop, AdaptiveLimit underOverload) {
+    public CleanupRetrier(
+            EngineConfig config,
+            LockBackend backend,
+            HoldModel holdModel,
+            MaintenanceLoop loop,
+            AdaptiveLimit underOverload) {
         this.config = config;
         this.time = config.time();
         this.backend = backend;

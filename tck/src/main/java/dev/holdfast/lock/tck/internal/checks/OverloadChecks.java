@@ -32,7 +32,8 @@ public interface OverloadChecks {
     @Under(Condition.TIMED_OUT_REQUEST)
     default void X9_overloadEndsWithItsCause(CheckContext ctx) throws Exception {
         ctx.assumeApplicable(
-                ctx.rounds(0, 1) > 0 || ctx.clock().isVirtual(), "the check takes 45 s, so only the full profile has it");
+                ctx.rounds(0, 1) > 0 || ctx.clock().isVirtual(),
+                "the check takes 45 s, so only the full profile has it");
         TestClient a = ctx.newLongLivedClient().warmUp();
         LockClient locks = a.lockClient();
         OverloadTrial trial = new OverloadTrial(ctx.clock(), a.route(), call -> {
