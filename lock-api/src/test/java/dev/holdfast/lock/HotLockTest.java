@@ -41,8 +41,12 @@ class HotLockTest extends VirtualTimeTestBase {
         return outcomes;
     }
 
+    private Lease holdElsewhere() throws InterruptedException {
+        return plain(server.link(), "fair", "false").acquire(X);
+    }
+
     private LockClient distantClient() {
-        LockClient client = open();
+        LockClient client = open("fair", "false");
         link.delay(ONE_WAY);
         return client;
     }
@@ -50,7 +54,7 @@ class HotLockTest extends VirtualTimeTestBase {
     @Test
     void allWaitersForAHeldLockTimeOut() throws Exception {
         timed(() -> {
-            Lease held = other().acquire(X);
+            Lease held = holdElsewhere();
             assertThat(outcomes(startCallers(distantClient(), 8))).containsOnly(BUSY);
             held.close();
         });
@@ -60,7 +64,7 @@ class HotLockTest extends VirtualTimeTestBase {
     void aSteadyStreamOfWaitersTimesOutAndThenGetsTheReleasedLock() throws Exception {
         timed(() -> {
             LockClient client = distantClient();
-            Lease held = other().acquire(X);
+            Lease held = holdElsewhere();
             List<CompletableFuture<String>> callers = startCallers(client, 200);
             held.close();
             var unused = start(() -> startCallers(client, 200));
@@ -83,7 +87,7 @@ class HotLockTest extends VirtualTimeTestBase {
     @Test
     void aServerThatFallsSilentIsUnavailableToAllWaiters() throws Exception {
         timed(() -> {
-            Lease held = other().acquire(X);
+            Lease held = holdElsewhere();
             List<CompletableFuture<String>> callers = startCallers(distantClient(), 8);
             link.hold();
             assertThat(outcomes(callers)).containsOnly(UNAVAILABLE);
@@ -95,7 +99,7 @@ class HotLockTest extends VirtualTimeTestBase {
     void aSteadyStreamOfWaitersDoesNotHideASilentServer() throws Exception {
         timed(() -> {
             LockClient client = distantClient();
-            Lease held = other().acquire(X);
+            Lease held = holdElsewhere();
             startCallers(client, 100);
             link.hold();
             assertThat(outcomes(startCallers(client, 100))).containsOnly(UNAVAILABLE);

@@ -16,13 +16,14 @@ import java.util.stream.Stream;
 /** Runs the benchmarks: Holdfast and other libraries, interleaved on one machine. */
 public final class Bench {
     private static final String USAGE = """
-            usage: dev/bench/run [--quick] [--only WORKLOAD,...] [BACKEND...]
+            usage: dev/bench/run [--quick] [--only WORKLOAD,... | overload] [BACKEND...]
 
             BACKEND is %s (each runs in containers), memory, failover (Redis Sentinel and Cluster),
             or the URI of an otherwise idle server. The default is all of them.
             --quick  shorter runs
             --only   measures only these workloads: few, request, busy (these three are in the chart), single, keys,
                      pods, group, permits, reads, replica, replicated
+            overload measures only the recovery from an overload
             A complete run without violations updates dev/bench/results.md and docs/benchmarks.svg; any other run writes
             to dev/bench/target/results.""";
 
@@ -44,7 +45,8 @@ public final class Bench {
         LogManager.getLogManager().reset();
         List<String> backends = new ArrayList<>(List.of(args));
         boolean quick = backends.remove("--quick");
-        List<Workload> workloads = takeWorkloads(backends);
+        boolean onlyOverload = backends.remove(OverloadRecovery.NAME);
+        List<Workload> workloads = onlyOverload ? List.of() : takeWorkloads(backends);
         backends.remove("all");
         boolean memory = backends.isEmpty() || backends.contains(EngineOverhead.NAME);
         boolean failover = backends.contains(FailoverRecovery.NAME)
@@ -58,8 +60,8 @@ public final class Bench {
                 suites.add(suite(backend));
             }
         }
-        suites.removeIf(suite ->
-                workloads.stream().allMatch(workload -> suite.peers(workload).isEmpty()));
+        suites.removeIf(suite -> !onlyOverload
+                && workloads.stream().allMatch(workload -> suite.peers(workload).isEmpty()));
         Bench bench = new Bench(Duration.ofMillis(quick ? 200 : 500), workloads);
         boolean complete = backends.isEmpty() && !quick && bench.measuresEverything();
         boolean replicated =
@@ -148,6 +150,10 @@ public final class Bench {
             if (measuresEverything() && !deployments.isEmpty()) {
                 log("killing holders");
                 CrashRecovery.measure(deployments, results);
+            }
+            if (measuresEverything() || workloads.isEmpty()) {
+                log("pausing servers under load");
+                OverloadRecovery.measure(deployments, results);
             }
             if (replicated) {
                 log("locks that wait for a Redis replica");

@@ -27,6 +27,12 @@ enum Metric {
     RENEWAL_LOAD("server ops/s"),
     RECOVERY("seconds until the next grant"),
     FAILOVER("seconds from the promotion to the next grant"),
+    RECOVERED_ALONE("one client: % of calls granted"),
+    LAST_FAILURE_ALONE("last failure, s"),
+    LOST_ALONE("leases lost, of 3"),
+    RECOVERED_SHARED("four clients: % of calls granted"),
+    LAST_FAILURE_SHARED("last failure, s"),
+    LOST_SHARED("leases lost, of 12"),
     NANOS("ns"),
     ALLOCATED("bytes allocated");
 

@@ -126,6 +126,7 @@ final class Report {
                 null,
                 List.of(Metric.HEAP, Metric.THREADS, Metric.CONNECTIONS, Metric.RENEWAL_LOAD));
         table("The holder's process is killed", backends, null, List.of(Metric.RECOVERY));
+        table("The servers pause for 10 s under load", backends, null, OverloadRecovery.METRICS);
         table("A Redis primary is killed", backends, null, List.of(Metric.FAILOVER));
         table("Engine overhead per acquire and release", backends, null, List.of(Metric.NANOS, Metric.ALLOCATED));
     }

@@ -30,6 +30,13 @@ interface Suite {
         return peers(Workload.FEW).stream().limit(2).toList();
     }
 
+    /** Returns the configurations of Holdfast, and Redisson, that are measured under overload. */
+    default List<Peer> overloaded() {
+        return killedHolders().stream()
+                .filter(peer -> peer.isHoldfast() || peer.name().startsWith("Redisson"))
+                .toList();
+    }
+
     /** Returns the hand-written locks and further configurations to measure on a workload. */
     default List<Peer> others(Workload workload) {
         return List.of();
