@@ -203,6 +203,11 @@ final class ZooKeeperBackend implements LockBackend, RenewTogether, Inspection {
     }
 
     @Override
+    public Duration renewalInterval(Duration lease) {
+        return certain(lease).dividedBy(ZooKeeperRenewer.RENEWALS_PER_VALIDITY);
+    }
+
+    @Override
     public AcquireResult acquire(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
         heartbeat.ensureRunning();
         return creator.acquire(attempt, deadline);

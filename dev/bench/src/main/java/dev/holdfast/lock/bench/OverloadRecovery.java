@@ -79,8 +79,9 @@ final class OverloadRecovery {
                 .toList();
         String prefix = UUID.randomUUID() + "-";
         List<Client> clients = new ArrayList<>();
+        // The clients find their own provider, so the route's is not used.
         try (LinkRoute route = LinkRoute.toServers(
-                LockProviders.forScheme(servers.scheme()), hosts, proxies -> Peer.withHosts(servers, proxies))) {
+                LockProviders.all().get(0), hosts, proxies -> Peer.withHosts(servers, proxies))) {
             try {
                 List<BooleanSupplier> held = new ArrayList<>();
                 while (clients.size() < count) {
