@@ -82,6 +82,13 @@ class LeaseTableMariaDbIT {
     }
 
     @Nested
+    class Batches extends LeaseBatchContract {
+        Batches() {
+            super(SERVER, "mariadb");
+        }
+    }
+
+    @Nested
     class Connections extends LeaseConnectionsContract {
         Connections() {
             super(SERVER, "mariadb");
