@@ -26,13 +26,13 @@ import java.util.stream.IntStream;
  * The statements that change several leases in one commit. They keep the rules of {@link LeaseTable}. None reports a busy
  * or lost lock: a request that a batch leaves out is sent alone.
  *
- * <p><b>Acquires.</b> A query proposes a token for each name that is free. It may be stale, because the insert tests every
- * row and the floor again under their locks, and fails as a whole unless it can take all names. The insert locks the floor
- * first and then the rows in key order, as single acquires and the sweeper do. It fails at the first held row, so it never
- * keeps a lease's row locked while it waits.
+ * <p><b>Acquires.</b> A query proposes a token for each name whose row is free and not locked. The query may be stale,
+ * because the insert tests the floor and every row again under their locks, and fails as a whole unless it can take all
+ * names. The insert locks the floor first and then the rows in key order, so two batches cannot wait for each other. It
+ * fails at the first held row, so it keeps no lease's row locked while it waits.
  *
  * <p><b>Releases and renewals</b> skip the rows that other transactions have locked. They never wait for a row, so they
- * cannot be part of a deadlock. The generated key has a bit for each row that the statement has changed.
+ * cause no deadlock. The generated key has a bit for each row that the statement has changed.
  */
 final class BatchStatements {
     /** The number of bits that a positive generated key can report, with room for drivers that count on from it. */
