@@ -7,6 +7,8 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.ReleaseOutcome;
 import dev.holdfast.lock.testing.Background;
+import dev.holdfast.lock.testing.Wait;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -53,7 +55,7 @@ final class OverlappingLoad {
             long token = lease.get().token();
             assertThat(token).isGreaterThan(tokens.getOrDefault(name, 0L));
             tokens.put(name, token);
-            Thread.yield();
+            Wait.pass(Duration.ofMillis(1));
             held.remove(name);
             assertThat(lease.get().release()).isEqualTo(ReleaseOutcome.RELEASED);
         }
