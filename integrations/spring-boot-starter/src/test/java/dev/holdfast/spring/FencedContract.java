@@ -12,6 +12,8 @@ import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.PersistenceException;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -20,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -30,8 +33,12 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.aop.MethodBeforeAdvice;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.target.SingletonTargetSource;
 import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.dao.DataAccessException;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.UnexpectedRollbackException;
@@ -322,6 +329,67 @@ abstract class FencedContract {
     }
 
     @Test
+    void statementsDoNotDependOnTheNumberOfNames() {
+        AtomicInteger statements = new AtomicInteger();
+        try (FencedInstance app = new FencedInstance(url, jpa, pool -> pool.setDataSource(counting(statements)))) {
+            Consumer<List<String>> alone = names -> app.calls.around(names, () -> app.transaction(() -> {}));
+            Consumer<List<String>> joining = names -> app.transaction(() -> app.calls.around(names, () -> {}));
+            // On H2, the rows of a committed claim are deleted one by one.
+            for (Consumer<List<String>> call :
+                    url.startsWith("jdbc:h2:") ? List.of(joining) : List.of(alone, joining)) {
+                List<Integer> counts = new ArrayList<>();
+                for (int size : List.of(1, 2, 5, 20)) {
+                    statements.set(0);
+                    call.accept(
+                            IntStream.range(0, size).mapToObj(i -> "item:" + i).toList());
+                    counts.add(statements.get());
+                }
+                assertThat(counts.get(0)).isBetween(2, 5);
+                assertThat(counts).containsOnly(counts.get(0));
+            }
+        }
+    }
+
+    private DataSource counting(AtomicInteger statements) {
+        return new DriverManagerDataSource(url) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                ProxyFactory proxy =
+                        new ProxyFactory(Connection.class, new SingletonTargetSource(super.getConnection()));
+                proxy.addAdvice((MethodBeforeAdvice) (method, arguments, target) -> {
+                    if (method.getName().endsWith("Statement")) {
+                        statements.incrementAndGet();
+                    }
+                });
+                return (Connection) proxy.getProxy();
+            }
+        };
+    }
+
+    @Test
+    void repeatedNameIsClaimedOnce() {
+        first.calls.around(List.of("item", "other", "item"), () -> {
+            assertThat(claims()).hasSize(2);
+            first.transaction(first::sell);
+        });
+        assertThat(sold(1)).isOne();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"outer", "both", "inner"})
+    void nestedCallsWithOverlappingNamesNameTheOvertakenLock(String name) {
+        Runnable rival =
+                () -> onAnotherThread(() -> second.calls.around(List.of(name), () -> second.transaction(second::sell)));
+        assertThatThrownBy(() -> first.calls.around(
+                        List.of("outer", "both"),
+                        () -> first.calls.around(
+                                List.of("both", "inner"), () -> first.transaction(() -> first.sell(2, rival)))))
+                .isInstanceOf(LeaseLostException.class)
+                .hasMessageContainingAll(name, "another holder has claimed");
+        assertThat(sold(2)).isZero();
+    }
+
+    @Test
     void similarNamesHaveSeparateClaims() {
         List<String> names =
                 List.of("item", "ITEM", "item ", "ítem", "'; --", "🔒", "x".repeat(500) + 1, "x".repeat(500) + 2);
@@ -497,7 +565,9 @@ abstract class FencedContract {
                         int id = thread * 100 + i;
                         Runnable insert = () -> transaction.executeWithoutResult(
                                 status -> first.jdbc.update("INSERT INTO item VALUES (?, 0, 0)", id));
-                        List<String> name = List.of("thread:" + thread);
+                        List<String> name = IntStream.rangeClosed(0, i % 3)
+                                .mapToObj(n -> "thread:" + thread + ":" + n)
+                                .toList();
                         if (i % 2 == 0 || refusesClaimsAt(isolation)) {
                             first.calls.around(name, insert);
                         } else {

@@ -3,6 +3,7 @@ package dev.holdfast.lock.jdbc;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Objects;
+import java.util.Set;
 import javax.sql.DataSource;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.util.ClassUtils;
@@ -10,7 +11,9 @@ import org.springframework.util.ReflectionUtils;
 
 /** Runs statements in auto-commit mode, in which a process that pauses keeps no row locked. */
 final class AutoCommit {
-    private static final String SERIALIZATION_FAILURE = "40001";
+    /** A serialization failure, which includes deadlocks except on PostgreSQL, and PostgreSQL's deadlock. */
+    private static final Set<String> CONFLICTS = Set.of("40001", "40P01");
+
     private static final int MAX_ATTEMPTS = 10;
     private static final String MICRONAUT_PROXY = "io.micronaut.data.connection.jdbc.advice.DelegatingDataSource";
 
@@ -57,14 +60,14 @@ final class AutoCommit {
         return source;
     }
 
-    /** Repeats only a statement that the database has rolled back, and never one whose outcome is unknown. */
+    /** Repeats the work only if the database has rolled its last statement back, and never after an unknown outcome. */
     private static void retryConflicts(Connection connection, Work work) throws SQLException {
         for (int attempt = 1; ; attempt++) {
             try {
                 work.run(connection);
                 return;
             } catch (SQLException e) {
-                if (attempt == MAX_ATTEMPTS || !SERIALIZATION_FAILURE.equals(e.getSQLState())) {
+                if (attempt == MAX_ATTEMPTS || !CONFLICTS.contains(String.valueOf(e.getSQLState()))) {
                     throw e;
                 }
             }

@@ -1,6 +1,5 @@
 package dev.holdfast.lock.jdbc;
 
-import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.spi.support.PooledConnections;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -16,7 +15,7 @@ record BorrowedTransaction(Connection connection, boolean wasAutoCommit) impleme
     private static final List<String> DRIVER_TYPES = List.of(
             "com.mysql.cj.jdbc.JdbcConnection", "org.mariadb.jdbc.Connection", "org.postgresql.core.BaseConnection");
 
-    static BorrowedTransaction begin(DataSource source, Lease lease) {
+    static BorrowedTransaction begin(DataSource source, FenceRows rows) {
         Connection connection = null;
         try {
             connection = AutoCommit.borrow(source);
@@ -32,7 +31,7 @@ record BorrowedTransaction(Connection connection, boolean wasAutoCommit) impleme
             return new BorrowedTransaction(connection, autoCommit);
         } catch (SQLException e) {
             JdbcUtils.closeConnection(connection);
-            throw FenceTable.translate("Beginning a transaction under " + lease, e);
+            throw FenceTable.translate("Beginning a transaction under " + rows, e);
         }
     }
 

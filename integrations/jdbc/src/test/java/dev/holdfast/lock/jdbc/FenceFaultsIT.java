@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.fail;
 
 import com.mysql.cj.jdbc.MysqlXADataSource;
 import com.mysql.cj.jdbc.MysqlXid;
+import dev.holdfast.lock.Lease;
 import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockOptions;
@@ -24,6 +25,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.List;
 import java.util.UUID;
 import javax.sql.DataSource;
 import javax.sql.XAConnection;
@@ -74,8 +76,41 @@ class FenceFaultsIT {
         }
 
         @Override
-        String waitingClaims() {
+        public String waitingClaims() {
             return "SELECT 1 FROM pg_locks WHERE NOT granted";
+        }
+
+        /** One statement for these locks would have more than the 65,535 parameters that the driver accepts. */
+        @Test
+        @Tag("full")
+        void groupCanExceedTheLimitOnParameters() throws Exception {
+            largeGroupIsChecked(33_000);
+        }
+
+        /** A holder with a fence for each lock can take its rows in another order than a group. */
+        @Test
+        void groupRepeatsAClaimThatLosesADeadlock() throws Exception {
+            List<String> names = Cart.names(2);
+            try (Cart earlier = new Cart(names);
+                    Cart cart = new Cart(names);
+                    Connection transaction = source.getConnection()) {
+                // The session that looks for the deadlock first is its victim.
+                Seller.on(transaction).execute("SET deadlock_timeout = '1min'");
+                transaction.setAutoCommit(false);
+                earlier.claimIn(transaction, names.get(1));
+                DataSource patient =
+                        new DriverManagerDataSource(url + "?options=-c%20deadlock_timeout=3s", "postgres", PASSWORD);
+                var claim = Background.start(() -> cart.claim(patient));
+                Wait.until(
+                        "the claim waits",
+                        () -> !admin.queryForList(waitingClaims()).isEmpty());
+                earlier.claimIn(transaction, names.get(0));
+                transaction.commit();
+                try (TransactionFence fence = claim.get()) {
+                    fence.inTransaction(Seller::sell);
+                }
+            }
+            assertThat(sold(source)).isOne();
         }
 
         @Test
@@ -137,7 +172,7 @@ class FenceFaultsIT {
         }
 
         @Override
-        String waitingClaims() {
+        public String waitingClaims() {
             return "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT INTO holdfast_fence%'";
         }
 
@@ -204,6 +239,48 @@ class FenceFaultsIT {
             assertThat(sold(source)).isZero();
         }
 
+        @Test
+        void preparedXaTransactionOfAGroupKeepsOutTheClaimOfEachLock() throws Exception {
+            XAConnection xa = connectXa(url);
+            try (Cart cart = new Cart(Cart.names(2));
+                    TransactionFence fence = cart.claim(source)) {
+                fence.verify(sellInXa(xa));
+                xa.getXAResource().end(xid, XAResource.TMSUCCESS);
+                xa.getXAResource().prepare(xid);
+                try {
+                    for (String name : Cart.names(2)) {
+                        try (Cart rival = new Cart(List.of(name))) {
+                            assertThatThrownBy(() -> rival.claim(source, Duration.ZERO))
+                                    .isInstanceOf(LockTimeoutException.class);
+                        }
+                    }
+                } finally {
+                    xa.getXAResource().commit(xid, false);
+                }
+                fence.inTransaction(Seller::sell);
+            } finally {
+                xa.close();
+            }
+            assertThat(sold(source)).isEqualTo(2);
+        }
+
+        @Test
+        void overtakenXaTransactionOfAGroupNamesTheLock() throws Exception {
+            XAConnection xa = connectXa(url);
+            try (Cart cart = new Cart(List.of("a", "sku", "z"));
+                    TransactionFence fence = cart.claim(source)) {
+                Connection connection = sellInXa(xa);
+                second.claim(source).close();
+                assertThatThrownBy(() -> fence.verify(connection))
+                        .isInstanceOf(LeaseLostException.class)
+                        .hasMessageContaining("sku");
+                assertThat(cart.leases).filteredOn(Lease::isHeld).hasSize(2);
+            } finally {
+                xa.close();
+            }
+            assertThat(sold(source)).isZero();
+        }
+
         /** A callback can begin a second transaction between the check and the commit. */
         @Test
         void localTransactionDoesNotBlockItsOwnHolder() throws Exception {
@@ -252,7 +329,7 @@ class FenceFaultsIT {
     }
 
     @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-    abstract static class Contract {
+    abstract static class Contract implements GroupFenceContract {
         private final Node server;
         private final String urlFormat;
         private final String user;
@@ -275,8 +352,10 @@ class FenceFaultsIT {
             return urlFormat.replace("%s", LockOptions.show(address));
         }
 
-        /** Returns a query that finds a row while a claim waits for another transaction. */
-        abstract String waitingClaims();
+        @Override
+        public DataSource database() {
+            return source;
+        }
 
         @AfterAll
         void stop() {

@@ -15,6 +15,7 @@ import dev.holdfast.lock.testing.Wait;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -26,6 +27,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.dao.QueryTimeoutException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -35,7 +38,7 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** Tests holders on different Galera nodes, with the least privileges that the manual lists. */
 @Tag("full")
-class FenceGaleraIT {
+class FenceGaleraIT implements GroupFenceContract {
     private static final String PASSWORD = "s3cret";
     private static final String SYNCHRONIZED = "&sessionVariables=wsrep_sync_wait=7";
 
@@ -88,6 +91,16 @@ class FenceGaleraIT {
         return source(node, "least", "");
     }
 
+    @Override
+    public DataSource database() {
+        return node(0);
+    }
+
+    @Override
+    public String waitingClaims() {
+        return "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT INTO holdfast_fence%'";
+    }
+
     private static void assertSoldOnAllNodes(int units) {
         assertThat(IntStream.range(0, 3).map(node -> sold(admin(node)))).containsOnly(units);
     }
@@ -128,8 +141,9 @@ class FenceGaleraIT {
     }
 
     /** A row lock does not make a claim on another node wait. */
-    @Test
-    void claimBetweenTheCheckAndTheCommitRejectsTheCommit() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"sku", "a,sku,z"})
+    void claimBetweenTheCheckAndTheCommitRejectsTheCommit(String names) throws Exception {
         CompletableFuture<Void> checked = new CompletableFuture<>();
         CompletableFuture<Void> claimed = new CompletableFuture<>();
         DataSource pausing = new DelegatingDataSource(node(0)) {
@@ -141,7 +155,8 @@ class FenceGaleraIT {
                 });
             }
         };
-        try (TransactionFence overtaken = first.claim(pausing)) {
+        try (Cart cart = new Cart(List.of(names.split(",")));
+                TransactionFence overtaken = cart.claim(pausing)) {
             // The holders write different rows, so that Galera sees no conflict of its own.
             var order = Background.start(() -> {
                 overtaken.inTransaction(connection -> Seller.on(connection).update("INSERT INTO stock VALUES (2, 0)"));
@@ -152,6 +167,7 @@ class FenceGaleraIT {
                 claimed.complete(null);
                 assertThatThrownBy(order::get)
                         .cause()
+                        .hasMessageContaining("sku")
                         .isInstanceOfSatisfying(
                                 LeaseLostException.class,
                                 loss -> assertThat(loss.isRolledBack()).isTrue());
@@ -164,12 +180,14 @@ class FenceGaleraIT {
     }
 
     /** The first node has not applied the second claim, so its check passes, and only certification can find the overlap. */
-    @Test
-    void holderOnALaggingNodeCannotCommitAfterAnotherClaim() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"sku", "a,sku,z"})
+    void holderOnALaggingNodeCannotCommitAfterAnotherClaim(String names) throws Exception {
         JdbcTemplate other = new JdbcTemplate(admin(2));
         other.update("INSERT INTO stock VALUES (2, 0)");
         assertSoldOnAllNodes(0);
-        try (TransactionFence overtaken = first.claim(node(0));
+        try (Cart cart = new Cart(List.of(names.split(",")));
+                TransactionFence overtaken = cart.claim(node(0));
                 Connection blocker = admin(0).getConnection()) {
             // Replication does not abort a session that is not replicated itself, and waits for its row.
             Seller.on(blocker).execute("SET wsrep_on = OFF");
@@ -292,14 +310,16 @@ class FenceGaleraIT {
         assertSoldOnAllNodes(1);
     }
 
-    @Test
-    void racingHoldersLoseNoSale() {
+    @ParameterizedTest
+    @ValueSource(strings = {"sku;sku;sku", "a,sku,z;z,sku,a;sku"})
+    void racingHoldersLoseNoSale(String namesOfEachNode) {
+        String[] names = namesOfEachNode.split(";", -1);
         AtomicInteger sales = new AtomicInteger();
         IntStream.range(0, 3)
                 .mapToObj(node -> Background.start(() -> {
                     for (int i = 0; i < 100; i++) {
-                        try (Seller seller = new Seller();
-                                TransactionFence fence = seller.claim(node(node), Duration.ofMinutes(1))) {
+                        try (Cart cart = new Cart(List.of(names[node].split(",")));
+                                TransactionFence fence = cart.claim(node(node))) {
                             fence.inTransaction(Seller::sell);
                             sales.incrementAndGet();
                         } catch (LeaseLostException | ConcurrencyFailureException overlap) {

@@ -5,7 +5,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import org.springframework.jdbc.UncategorizedSQLException;
 
-/** The transaction that has locked a claim's row for its commit. */
+/** The transaction that has locked a claim's rows for its commit. */
 record RowLock(OpenTransaction transaction, Connection connection) {
     /**
      * Returns whether a transaction that a callback begins during this commit has to rely on this lock.
