@@ -1,12 +1,13 @@
 package dev.holdfast.lock.bench;
 
 import com.zaxxer.hikari.HikariDataSource;
-import dev.holdfast.lock.Lease;
+import dev.holdfast.lock.LeaseGroup;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockOptions;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.jdbc.TransactionFence;
+import dev.holdfast.lock.jdbc.internal.GroupFences;
 import dev.holdfast.lock.tck.nodes.Node;
 import dev.holdfast.lock.testing.Background;
 import dev.holdfast.lock.testing.Wait;
@@ -19,11 +20,12 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.logging.LogManager;
+import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
-/** Measures the throughput of 10 ms transactions under a Redis lock, without and with a {@link TransactionFence}. */
+/** Measures the throughput of 10 ms transactions under Redis locks, without and with a {@link TransactionFence}. */
 public final class FenceCost {
     private static final int SELLERS = 6;
     private static final int ROUNDS = 5;
@@ -55,8 +57,9 @@ public final class FenceCost {
                 Node mysql = new MySqlSuite().nodes().get(0)) {
             Node.start(List.of(redis, postgres, mysql));
             try (LockClient locks = LockProviders.open("redis://" + LockOptions.show(redis.address()))) {
-                System.out.println("| Database | Locks | Unfenced, sales/s | Fenced, sales/s | Fenced share |");
-                System.out.println("|---|---|---|---|---|");
+                System.out.println(
+                        "| Database | Locks | Locks per sale | Unfenced, sales/s | Fenced, sales/s | Fenced share |");
+                System.out.println("|---|---|---|---|---|---|");
                 measure(
                         locks,
                         "PostgreSQL",
@@ -75,27 +78,32 @@ public final class FenceCost {
             pool.setJdbcUrl(url + "&password=bench");
             FenceCost cost = new FenceCost(locks, pool);
             // Without the 10 ms of work, the warm-up makes enough calls for the JIT compiler.
-            cost.salesPerSecond(SELLERS, false, Duration.ZERO, WARM_UP);
-            cost.salesPerSecond(SELLERS, true, Duration.ZERO, WARM_UP);
-            cost.printRow(database, SELLERS);
-            cost.printRow(database, 1);
+            for (int names : List.of(1, 5)) {
+                cost.salesPerSecond(SELLERS, names, false, Duration.ZERO, WARM_UP);
+                cost.salesPerSecond(SELLERS, names, true, Duration.ZERO, WARM_UP);
+            }
+            cost.printRow(database, SELLERS, 1);
+            cost.printRow(database, 1, 1);
+            cost.printRow(database, SELLERS, 5);
+            cost.printRow(database, SELLERS, 20);
         }
     }
 
-    private void printRow(String database, int items) throws Exception {
+    private void printRow(String database, int items, int names) throws Exception {
         double[] unfenced = new double[ROUNDS];
         double[] fenced = new double[ROUNDS];
         for (int round = 0; round < ROUNDS; round++) {
-            unfenced[round] = salesPerSecond(items, false, WORK, RUN);
-            fenced[round] = salesPerSecond(items, true, WORK, RUN);
+            unfenced[round] = salesPerSecond(items, names, false, WORK, RUN);
+            fenced[round] = salesPerSecond(items, names, true, WORK, RUN);
         }
         Arrays.sort(unfenced);
         Arrays.sort(fenced);
         System.out.printf(
                 Locale.ROOT,
-                "| %s | %d | %s | %s | %.0f%% |%n",
+                "| %s | %d | %d | %s | %s | %.0f%% |%n",
                 database,
-                items,
+                items * names,
+                names,
                 cell(unfenced),
                 cell(fenced),
                 100 * fenced[ROUNDS / 2] / unfenced[ROUNDS / 2]);
@@ -105,7 +113,8 @@ public final class FenceCost {
         return String.format(Locale.ROOT, "%.0f [%.0f-%.0f]", sorted[ROUNDS / 2], sorted[0], sorted[ROUNDS - 1]);
     }
 
-    private double salesPerSecond(int items, boolean fenced, Duration work, Duration length) throws Exception {
+    private double salesPerSecond(int items, int names, boolean fenced, Duration work, Duration length)
+            throws Exception {
         jdbc.update("UPDATE item SET sold = 0");
         long start = System.nanoTime();
         List<CompletableFuture<Integer>> sellers = new ArrayList<>();
@@ -114,7 +123,7 @@ public final class FenceCost {
             sellers.add(Background.start(() -> {
                 int sales = 0;
                 while (System.nanoTime() - start < length.toNanos()) {
-                    sell(item, fenced, work);
+                    sell(item, names, fenced, work);
                     sales++;
                 }
                 return sales;
@@ -129,9 +138,13 @@ public final class FenceCost {
         return sales / seconds;
     }
 
-    private void sell(int item, boolean fenced, Duration work) throws Exception {
-        try (Lease lease = locks.acquire(LockRequest.of("item:" + item).waitUpTo(WAIT));
-                TransactionFence fence = fenced ? TransactionFence.claim(locks, lease, pool, WAIT) : null;
+    /** Sells under one lock, or under a cart's locks with one fence, as an annotated method does. */
+    private void sell(int item, int names, boolean fenced, Duration work) throws Exception {
+        List<LockRequest> cart = IntStream.range(0, names)
+                .mapToObj(name -> LockRequest.of("item:" + item + ":" + name).waitUpTo(WAIT))
+                .toList();
+        try (LeaseGroup group = locks.acquireAll(cart);
+                TransactionFence fence = fenced ? GroupFences.claim(locks, group.leases(), pool, WAIT) : null;
                 Connection connection = pool.getConnection()) {
             connection.setAutoCommit(false);
             JdbcTemplate transaction = new JdbcTemplate(new SingleConnectionDataSource(connection, true));
