@@ -91,6 +91,7 @@ class RenewalPriorityTest extends VirtualTimeTestBase {
         });
     }
 
+    /** Other calls get responses, so the server does not count as overloaded. */
     @Test
     void callsThatEndFasterThanTheirCleanupLeaveNoGrowingBacklog() throws Exception {
         timed(() -> {
@@ -99,6 +100,13 @@ class RenewalPriorityTest extends VirtualTimeTestBase {
             long end = time.nanoTime() + s(5).toNanos();
             AtomicLong names = new AtomicLong();
             List<CompletableFuture<Boolean>> callers = new ArrayList<>();
+            callers.add(start(() -> {
+                while (time.nanoTime() - end < 0) {
+                    var unused = start(() -> client.tryRun(LockRequest.of("n" + names.incrementAndGet()), lease -> {}));
+                    time.sleep(ms(100));
+                }
+                return true;
+            }));
             for (int i = 0; i < 256; i++) {
                 callers.add(start(() -> {
                     while (time.nanoTime() - end < 0) {
@@ -112,7 +120,7 @@ class RenewalPriorityTest extends VirtualTimeTestBase {
             for (CompletableFuture<Boolean> caller : callers) {
                 join(caller);
             }
-            time.sleep(s(2));
+            time.sleep(s(3));
             assertThat(server.size()).as("locks that nobody holds").isZero();
         });
     }

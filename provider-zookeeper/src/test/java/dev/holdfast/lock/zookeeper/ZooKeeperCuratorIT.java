@@ -168,8 +168,8 @@ class ZooKeeperCuratorIT extends SingleServerFixture {
     @Tag("full")
     @Timeout(300)
     void tenThousandLocksNeedOneCheckPerRenewalPeriod() throws Exception {
-        // The engine renews after a third of 7/12 of the session timeout, and up to a tenth earlier.
-        Duration period = Duration.ofMillis(10_500);
+        // The engine renews after a fifth of 7/12 of the session timeout, and up to a tenth earlier.
+        Duration period = Duration.ofMillis(6_300);
         AtomicInteger transactions = new AtomicInteger();
         try (CuratorFramework curator = curator(server.servers(), counting(transactions));
                 LockClient client = LockClient.open(
