@@ -80,8 +80,8 @@ final class OverloadRecovery {
         String prefix = UUID.randomUUID() + "-";
         List<Client> clients = new ArrayList<>();
         // The clients find their own provider, so the route's is not used.
-        try (LinkRoute route = LinkRoute.toServers(
-                LockProviders.all().get(0), hosts, proxies -> Peer.withHosts(servers, proxies))) {
+        try (LinkRoute route =
+                LinkRoute.toServers(LockProviders.all().get(0), hosts, proxies -> Peer.withHosts(servers, proxies))) {
             try {
                 List<BooleanSupplier> held = new ArrayList<>();
                 while (clients.size() < count) {
@@ -92,7 +92,9 @@ final class OverloadRecovery {
                     }
                 }
                 OverloadTrial trial = new OverloadTrial(
-                        TestClock.real(), route, call -> clients.get(call % count).call(prefix + call));
+                        TestClock.real(),
+                        route,
+                        call -> clients.get(call % count).call(prefix + call));
                 OverloadTrial.Result result = trial.run(trial.measureCapacity());
                 route.mend();
                 long lost = held.stream().filter(lease -> !lease.getAsBoolean()).count();
@@ -111,7 +113,8 @@ final class OverloadRecovery {
         peer.options().keySet().stream()
                 .filter("lease-table"::equals)
                 .forEach(mode -> options.option(mode, peer.options().getOrDefault(mode, "")));
-        LockClient locks = LockProviders.open(options.option("close-timeout", "0s").build());
+        LockClient locks =
+                LockProviders.open(options.option("close-timeout", "0s").build());
         return new Client() {
             @Override
             public boolean call(String name) throws InterruptedException {
@@ -139,7 +142,8 @@ final class OverloadRecovery {
     private static Client redisson(LockOptions.Builder options) {
         Config config = new Config();
         config.useSingleServer()
-                .setAddress("redis://" + LockOptions.show(options.build().hosts(0).get(0)));
+                .setAddress(
+                        "redis://" + LockOptions.show(options.build().hosts(0).get(0)));
         RedissonClient redisson = Redisson.create(config);
         return new Client() {
             @Override
