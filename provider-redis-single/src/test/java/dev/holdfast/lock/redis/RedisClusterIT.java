@@ -317,6 +317,23 @@ class RedisClusterIT extends ReplicatedRedisChecks<RedisCluster> {
         }
     }
 
+    /** The engine keeps one limit under overload for each shard (rule X9). */
+    @Test
+    void locksAreOnTheSameShardIfTheyHaveTheSamePrimary() throws Exception {
+        RedisBackend backend = (RedisBackend)
+                new RedisLockProvider().open(RedisSettings.normalize(LockOptions.parse(deployment.uri())), Wait.TIME);
+        try {
+            for (int i = 0; i < 20; i++) {
+                String name = "n" + i;
+                assertThat(backend.shardOf(name).equals(backend.shardOf("x")))
+                        .as(name)
+                        .isEqualTo(deployment.primaryOf(key(name)) == primaryOfX());
+            }
+        } finally {
+            backend.close();
+        }
+    }
+
     /** A member that knows an unassigned slot considers the Cluster down, as it does when another primary has died. */
     @Test
     void aWaitOutlastsAClusterThatOnlyAllowsReads() throws Exception {
