@@ -39,6 +39,21 @@ public final class Intercepted {
         }));
     }
 
+    /** Runs a statement, with a test's steps before or after it, and returns the statement's result. */
+    public interface AroundStatement {
+        Object run(String sql, Callable<?> statement) throws Exception;
+    }
+
+    /** Returns a data source whose connections pass all queries and updates to a handler. */
+    public static DataSource statements(DataSource source, AroundStatement handler) {
+        return wrap(
+                DataSource.class,
+                source,
+                (target, method, arguments, original) -> method.matches("execute(Query|Update)") && arguments != null
+                        ? handler.run((String) arguments[0], original)
+                        : original.call());
+    }
+
     /** Returns a data source on whose connections this statement fails with this error code. */
     public static DataSource failing(DataSource source, String sql, int error) {
         return wrap(DataSource.class, source, (target, method, arguments, original) -> {

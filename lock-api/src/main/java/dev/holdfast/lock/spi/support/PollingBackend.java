@@ -17,6 +17,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -48,6 +49,10 @@ public abstract class PollingBackend implements LockBackend {
     protected interface Call<T> {
         /** Sends the request. The timeout is a positive number of milliseconds. */
         T run(Duration timeout) throws Exception;
+    }
+
+    private interface Request<T> {
+        T send() throws BackendException, InterruptedException;
     }
 
     private final TimeSource time;
@@ -136,13 +141,13 @@ public abstract class PollingBackend implements LockBackend {
             throws BackendException, InterruptedException {
         Duration lease = Duration.ofMillis(
                 Deadlines.ceilMillis(Collections.max(List.of(attempt.lease(), attempt.minimumHold()))));
-        Call<OptionalLong> call = timeout -> take(attempt.name(), attempt.id(), lease, timeout);
+        Request<OptionalLong> request = () -> sendTake(attempt.name(), attempt.id(), lease, deadline);
         long sentAt = time.nanoTime(); // before the request (rule P2)
         OptionalLong token;
         try {
-            token = sendOn(acquires, deadline, call);
+            token = request.send();
         } catch (BackendException failure) {
-            token = resend(failure, acquires, deadline, call);
+            token = resend(failure, deadline, request);
             attempt.resent();
         }
         if (token.isEmpty()) {
@@ -157,9 +162,43 @@ public abstract class PollingBackend implements LockBackend {
 
     @Override
     public final boolean abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        // Cleanups share the queue of the acquires, so that timed-out acquires cannot outpace them (rule X7).
-        sendOn(acquires, deadline, timeout -> free(attempt.name(), attempt.id(), timeout));
+        sendCleanup(attempt.name(), attempt.id(), deadline);
         return false; // A delayed acquire may still arrive.
+    }
+
+    /**
+     * Runs {@link #take} in the {@link #acquireQueue}, and waits for it. Override this method to combine concurrent
+     * acquires with a {@link Batcher}. It runs on the caller's thread, so it must not enter the driver.
+     */
+    protected OptionalLong sendTake(String name, String owner, Duration lease, long deadline)
+            throws BackendException, InterruptedException {
+        return sendOn(acquires, deadline, timeout -> take(name, owner, lease, timeout));
+    }
+
+    /** Like {@link #sendTake}, but runs {@link #free} for a release, in the {@link #releaseQueue}. */
+    protected boolean sendFree(String name, String owner, long deadline) throws BackendException, InterruptedException {
+        return send(deadline, timeout -> free(name, owner, timeout));
+    }
+
+    /** Like {@link #sendTake}, but runs {@link #free} to undo an acquire whose outcome is unknown. */
+    protected void sendCleanup(String name, String owner, long deadline) throws BackendException, InterruptedException {
+        // Cleanups share the queue of the acquires, so that timed-out acquires cannot outpace them (rule X7).
+        sendOn(acquires, deadline, timeout -> free(name, owner, timeout));
+    }
+
+    /** Returns the executor of the acquires and their cleanups, which keeps batches within the limit on threads. */
+    protected final Executor acquireQueue() {
+        return acquires;
+    }
+
+    /** Returns the executor of the releases. */
+    protected final Executor releaseQueue() {
+        return others;
+    }
+
+    /** Returns the grant of one of this backend's holds, for {@link dev.holdfast.lock.spi.RenewTogether}. */
+    protected final Grant grantOf(Hold hold) {
+        return ((PolledHold) hold).grant;
     }
 
     /** Runs a further call, such as an inspection, in the queue of the releases. */
@@ -172,14 +211,14 @@ public abstract class PollingBackend implements LockBackend {
         return sendOn(urgent, deadline, call);
     }
 
-    private <T> T resend(BackendException first, BoundedExecutor executor, long deadline, Call<T> call)
+    private <T> T resend(BackendException first, long deadline, Request<T> request)
             throws BackendException, InterruptedException {
         Throwable cause = first.getCause();
         if (cause == null || !shouldResend(cause) || Deadlines.hasPassed(time, deadline)) {
             throw first;
         }
         try {
-            return sendOn(executor, deadline, call);
+            return request.send();
         } catch (BackendException second) {
             // The second failure must not hide that the first request may have run (rule P4).
             throw second.kind() == Kind.UNCLEAR ? second : first;
@@ -255,12 +294,12 @@ public abstract class PollingBackend implements LockBackend {
 
         @Override
         public ReleaseOutcome release(long deadline) throws BackendException, InterruptedException {
-            Call<Boolean> call = timeout -> free(grant.name(), grant.owner(), timeout);
+            Request<Boolean> request = () -> sendFree(grant.name(), grant.owner(), deadline);
             try {
-                return send(deadline, call) ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
+                return request.send() ? ReleaseOutcome.RELEASED : ReleaseOutcome.NOT_HELD;
             } catch (BackendException failure) {
                 // The first request may have freed the lock (rule R2).
-                return resend(failure, others, deadline, call) ? ReleaseOutcome.RELEASED : ReleaseOutcome.UNKNOWN;
+                return resend(failure, deadline, request) ? ReleaseOutcome.RELEASED : ReleaseOutcome.UNKNOWN;
             }
         }
 

@@ -2,12 +2,18 @@ package dev.holdfast.lock.mysql.internal.lease;
 
 import dev.holdfast.lock.LockConfigurationException;
 import dev.holdfast.lock.LockStatus;
+import dev.holdfast.lock.mysql.internal.lease.BatchStatements.Extension;
+import dev.holdfast.lock.mysql.internal.lease.BatchStatements.Free;
+import dev.holdfast.lock.mysql.internal.lease.BatchStatements.Take;
 import dev.holdfast.lock.mysql.internal.lease.LeaseServer.Request;
 import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import dev.holdfast.lock.mysql.internal.server.LeaseSettings;
+import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
 import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
 import dev.holdfast.lock.spi.BackendException;
+import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.Inspection;
+import dev.holdfast.lock.spi.RenewTogether;
 import dev.holdfast.lock.spi.TimeSource;
 import dev.holdfast.lock.spi.TokenCounter;
 import dev.holdfast.lock.spi.support.Backends;
@@ -15,12 +21,15 @@ import dev.holdfast.lock.spi.support.Deadlines;
 import dev.holdfast.lock.spi.support.PollingBackend;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.stream.Collectors;
 
 /** One client's leases in the table. The engine does the waiting, the retrying and the scheduling of renewals. */
-public final class LeaseBackend extends PollingBackend implements Inspection, TokenCounter {
+public final class LeaseBackend extends PollingBackend implements Inspection, RenewTogether, TokenCounter {
     /** Acquires and releases together leave this many connections to the renewals. */
     private static final int RENEWAL_CONNECTIONS = 2;
 
@@ -29,6 +38,11 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
 
     private static final long MAX_FLOOR = 1L << 62;
     private static final int LOCK_WAIT_TIMEOUT = 1205;
+    private static final String ROW_LOCKED = "Another transaction has locked the lock's row in holdfast_lease";
+
+    private interface Attempt<T> {
+        T run() throws BackendException, InterruptedException;
+    }
 
     private final LeaseServer server;
     private final LeaseSettings settings;
@@ -36,16 +50,28 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     private final boolean onSharedPool;
     private final LeaseTable table;
     private final Sweeper sweeper;
+    private final BatchStatements batches;
+    private final RequestBatcher<Take, OptionalLong> acquires;
+    private final RequestBatcher<Free, Boolean> releases;
+    private final RequestBatcher<Free, Boolean> cleanups;
     private volatile boolean prepared;
 
     private LeaseBackend(LeaseServer server, LeaseSettings settings, boolean onSharedPool, TimeSource time) {
-        super(time, settings.pollInterval(), (settings.connections() - RENEWAL_CONNECTIONS) / 2);
+        super(time, settings.pollInterval(), threads(settings));
         this.server = server;
         this.settings = settings;
         this.onSharedPool = onSharedPool;
         this.time = time;
         this.table = new LeaseTable(settings.namespace(), settings.clockTokens());
         this.sweeper = new Sweeper(time, this::deleteIdleRows);
+        this.batches = new BatchStatements(table, settings.clockTokens());
+        this.acquires = new RequestBatcher<>(this, time, acquireQueue(), threads(settings), this::takeAll);
+        this.releases = new RequestBatcher<>(this, time, releaseQueue(), threads(settings), this::freeAll);
+        this.cleanups = new RequestBatcher<>(this, time, acquireQueue(), threads(settings), this::cleanUpAll);
+    }
+
+    private static int threads(LeaseSettings settings) {
+        return (settings.connections() - RENEWAL_CONNECTIONS) / 2;
     }
 
     /** Probes the server and prepares the tables. Closes the source on failure. */
@@ -101,12 +127,81 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     }
 
     @Override
+    protected OptionalLong sendTake(String name, String owner, Duration lease, long deadline)
+            throws BackendException, InterruptedException {
+        Attempt<OptionalLong> alone = () -> super.sendTake(name, owner, lease, deadline);
+        Optional<OptionalLong> result;
+        try {
+            result = acquires.call(new Take(name, owner, lease), deadline);
+        } catch (BackendException e) {
+            // A conflict may concern another name of the batch.
+            if (e.getCause() instanceof SQLException cause && MySqlErrors.isConflict(cause)) {
+                return repeat(e, deadline, alone);
+            }
+            throw e;
+        }
+        return result.isPresent() ? result.get() : alone.run();
+    }
+
+    private Map<Take, OptionalLong> takeAll(List<Take> takes, Duration timeout)
+            throws BackendException, InterruptedException {
+        if (takes.size() == 1) {
+            Take only = takes.get(0);
+            return Map.of(only, take(only.name(), only.owner(), only.lease(), timeout));
+        }
+        long deadline = deadline(timeout);
+        Map<Take, Long> proposals =
+                server.run("an acquire", deadline, withTables(statement -> batches.proposeTokens(statement, takes)));
+        sweeper.sweepIfDue();
+        return proposals.isEmpty()
+                ? Map.of()
+                : server.run("an acquire", deadline, statement -> batches.takeAll(statement, proposals));
+    }
+
+    @Override
     protected OptionalLong take(String name, String owner, Duration lease, Duration timeout)
             throws BackendException, InterruptedException {
         OptionalLong token = server.run(
                 "an acquire", deadline(timeout), withTables(statement -> table.take(statement, name, owner, lease)));
         sweeper.sweepIfDue();
         return token;
+    }
+
+    /** Waits for no locked row, because the results of the other leases would wait too (rule N6). */
+    @Override
+    public List<HoldState> renew(List<Renewal> renewals, long deadline) throws BackendException, InterruptedException {
+        if (renewals.size() == 1) {
+            return List.of(renewals.get(0).hold().renew(renewals.get(0).lease(), deadline));
+        }
+        List<Extension> leases = renewals.stream()
+                .map(each -> new Extension(grantOf(each.hold()), each.lease()))
+                .toList();
+        Map<Extension, HoldState> states = new HashMap<>();
+        BackendException cause = null;
+        try {
+            for (int from = 0; from < leases.size(); from += BatchStatements.MAX_SIZE) {
+                List<Extension> part = leases.subList(from, Math.min(from + BatchStatements.MAX_SIZE, leases.size()));
+                HoldState held = new HoldState.Held(time.nanoTime()); // before the request (rule P2)
+                sendRenewal(deadline, statement -> batches.extend(statement, part))
+                        .forEach(each -> states.put(each, held));
+            }
+            List<Extension> leftOut =
+                    leases.stream().filter(each -> !states.containsKey(each)).toList();
+            if (!leftOut.isEmpty()) {
+                for (Extension each : sendRenewal(deadline, statement -> batches.findUnlocked(statement, leftOut))) {
+                    states.put(each, renewals.get(leases.indexOf(each)).hold().renew(each.lease(), deadline));
+                }
+            }
+        } catch (BackendException e) {
+            cause = e;
+        }
+        HoldState unknown = new HoldState.Unknown(
+                cause != null ? cause : new BackendException(BackendException.Kind.UNAVAILABLE, ROW_LOCKED, null));
+        return leases.stream().map(each -> states.getOrDefault(each, unknown)).toList();
+    }
+
+    private <T> T sendRenewal(long deadline, Request<T> request) throws BackendException, InterruptedException {
+        return sendNow(deadline, timeout -> runIdempotent("a renewal", timeout, request));
     }
 
     @Override
@@ -118,6 +213,38 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
     @Override
     protected boolean owns(Grant grant, Duration timeout) throws BackendException, InterruptedException {
         return runIdempotent("a lease check", timeout, statement -> table.owns(statement, grant));
+    }
+
+    @Override
+    protected boolean sendFree(String name, String owner, long deadline) throws BackendException, InterruptedException {
+        Optional<Boolean> result = releases.call(new Free(name, owner), deadline);
+        return result.isPresent() ? result.get() : super.sendFree(name, owner, deadline);
+    }
+
+    /** One batch can leave many outcomes unknown, so their cleanups must share requests too (rule X7). */
+    @Override
+    protected void sendCleanup(String name, String owner, long deadline) throws BackendException, InterruptedException {
+        if (cleanups.call(new Free(name, owner), deadline).isEmpty()) {
+            super.sendCleanup(name, owner, deadline);
+        }
+    }
+
+    /** Leaves out no cleanup, because most find nothing to free. The engine repeats them, also those of a locked row. */
+    private Map<Free, Boolean> cleanUpAll(List<Free> locks, Duration timeout)
+            throws BackendException, InterruptedException {
+        Map<Free, Boolean> results = new HashMap<>(freeAll(locks, timeout));
+        locks.forEach(lock -> results.putIfAbsent(lock, false));
+        return results;
+    }
+
+    private Map<Free, Boolean> freeAll(List<Free> locks, Duration timeout)
+            throws BackendException, InterruptedException {
+        if (locks.size() == 1) {
+            Free only = locks.get(0);
+            return Map.of(only, free(only.name(), only.owner(), timeout));
+        }
+        List<Free> freed = server.run("a release", deadline(timeout), statement -> batches.free(statement, locks));
+        return freed.stream().collect(Collectors.toMap(lock -> lock, lock -> true));
     }
 
     @Override
@@ -176,14 +303,23 @@ public final class LeaseBackend extends PollingBackend implements Inspection, To
         try {
             return server.run(operation, deadline, request);
         } catch (BackendException first) {
-            if (first.getCause() == null || !shouldResend(first.getCause()) || Deadlines.hasPassed(time, deadline)) {
+            if (first.getCause() == null || !shouldResend(first.getCause())) {
                 throw first;
             }
-            try {
-                return server.run(operation, deadline, request);
-            } catch (BackendException second) {
-                throw second.kind() == BackendException.Kind.UNCLEAR ? second : first;
-            }
+            return repeat(first, deadline, () -> server.run(operation, deadline, request));
+        }
+    }
+
+    /** Makes a second attempt, whose failure must not hide that the first one may have run (rule P4). */
+    private <T> T repeat(BackendException first, long deadline, Attempt<T> attempt)
+            throws BackendException, InterruptedException {
+        if (Deadlines.hasPassed(time, deadline)) {
+            throw first;
+        }
+        try {
+            return attempt.run();
+        } catch (BackendException second) {
+            throw second.kind() == BackendException.Kind.UNCLEAR ? second : first;
         }
     }
 

@@ -23,7 +23,7 @@ final class LeaseSession implements SqlSession {
     private static final String SHOW_VARIABLES = "SHOW SESSION VARIABLES WHERE Variable_name IN ("
             + "'version','server_uuid','server_id','hostname','port','datadir','log_bin','binlog_format',"
             + "'wsrep_on','wsrep_provider','wsrep_sync_wait','autocommit','transaction_isolation','tx_isolation',"
-            + "'wsrep_dirty_reads','lock_wait_timeout','innodb_lock_wait_timeout')";
+            + "'wsrep_dirty_reads','lock_wait_timeout','innodb_lock_wait_timeout','sql_safe_updates')";
 
     private final Connection connection;
     private final boolean borrowed;
@@ -69,6 +69,8 @@ final class LeaseSession implements SqlSession {
         changes.put("lock_wait_timeout", wait);
         changes.put("innodb_lock_wait_timeout", wait);
         changes.put("autocommit", "ON");
+        // That mode rejects an update that reads the result of a subquery, as a batch does.
+        changes.put("sql_safe_updates", "OFF");
         // Only this level also locks the place of a floor row that does not exist yet.
         changes.put(dialect.isolationVariable(version), "REPEATABLE-READ");
         if (galera) {

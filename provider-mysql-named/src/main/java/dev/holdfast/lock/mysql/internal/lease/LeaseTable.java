@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The statements on the leases of one namespace.
+ * The statements on the leases of one namespace. {@link BatchStatements} applies the same rules to several leases at once.
  *
  * <p><b>Exclusion.</b> Each statement tests and changes a row under InnoDB's row lock. On Galera, only the first of two
  * concurrent changes of a row commits. A statement sees the time at which it started, so a delay can make a free lock
@@ -36,12 +36,12 @@ import java.util.OptionalLong;
  */
 final class LeaseTable {
     /** Local time would repeat an hour when summer time ends. */
-    private static final String NOW = "UTC_TIMESTAMP(6)";
+    static final String NOW = "UTC_TIMESTAMP(6)";
 
-    private static final String HELD = "(owner IS NOT NULL AND expires_at > " + NOW + ")";
+    static final String HELD = "(owner IS NOT NULL AND expires_at > " + NOW + ")";
     private static final String IDLE = "expires_at < " + NOW + " - INTERVAL 1 MINUTE";
-    private static final String CLOCK_TOKEN = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', " + NOW + ")";
-    private static final String ABOVE_FLOOR =
+    static final String CLOCK_TOKEN = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', " + NOW + ")";
+    static final String ABOVE_FLOOR =
             "COALESCE((SELECT token FROM holdfast_lease_floor WHERE id = 1 LOCK IN SHARE MODE), 0) + 1";
 
     /**
@@ -49,7 +49,12 @@ final class LeaseTable {
      * privileged users write, so they could go on locking on a demoted primary. A false condition would look like a
      * busy or lost lock, and SQL has no function that raises an error.
      */
-    private static final String WRITABLE = "~0 + (CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF')) > 0";
+    static final String WRITABLE = "~0 + (CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF')) > 0";
+
+    /** Keeps the row, because it has the token. The expiry then tells how long the name has been unused. */
+    static final String FREE = "owner = NULL, expires_at = " + NOW;
+
+    static final String INSERT = "INSERT INTO holdfast_lease (id, namespace, name, owner, token, expires_at) VALUES ";
 
     private static final int NO_SUCH_TABLE = 1146;
     private static final int READ_ONLY = 1290;
@@ -58,12 +63,12 @@ final class LeaseTable {
     /** The generated key of an acquire that finds the lock busy. It exceeds every token. */
     private static final long BUSY = 9_000_000_000_000_000_000L;
 
-    /** Reports that the response to an acquire does not tell whether the lock was taken. */
+    /** Reports that a response does not tell which locks the statement has changed. */
     static final class MissingKeyException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         MissingKeyException() {
-            super("The response to an acquire has no generated key; remove any trigger on holdfast_lease");
+            super("The server's response has no generated key; remove any trigger on holdfast_lease");
         }
     }
 
@@ -85,26 +90,39 @@ final class LeaseTable {
         String me = text(owner);
         String granted = "IF(" + HELD + ", IF(owner = " + me + ", token, " + BUSY + "), GREATEST(token + 1, "
                 + lowestToken + "))";
-        String sql = "INSERT INTO holdfast_lease (id, namespace, name, owner, token, expires_at)"
-                + " VALUES (IF(" + WRITABLE + ", " + id(name) + ", NULL), " + text(namespace) + ", " + text(name)
-                + ", " + me + ", LAST_INSERT_ID(" + lowestToken + "), " + after(lease) + ")"
+        String id = "IF(" + WRITABLE + ", " + id(name) + ", NULL)";
+        String sql = INSERT + row(id, name, owner, "LAST_INSERT_ID(" + lowestToken + ")", lease)
                 + " ON DUPLICATE KEY UPDATE token = GREATEST(token, LAST_INSERT_ID(" + granted + ") MOD " + BUSY + "),"
                 + " owner = IF(" + HELD + ", owner, " + me + "),"
                 + " expires_at = IF(" + HELD + " AND owner <> " + me + ", expires_at, " + extended(lease) + ")";
+        // With useAffectedRows, a driver reports neither a row nor a key for a busy lock.
+        if (writeWithKey(statement, sql) == 0) {
+            return OptionalLong.empty();
+        }
+        long key = generatedKey(statement);
+        return key == BUSY ? OptionalLong.empty() : OptionalLong.of(key);
+    }
+
+    /** Returns a row for {@link #INSERT}. The ID and the token are SQL expressions. */
+    String row(String id, String name, String owner, String token, Duration lease) {
+        return "(" + String.join(", ", id, text(namespace), text(name), text(owner), token, after(lease)) + ")";
+    }
+
+    static int writeWithKey(Statement statement, String sql) throws SQLException {
         try {
-            // With useAffectedRows, a driver reports neither a row nor a key for a busy lock.
-            if (statement.executeUpdate(sql, Statement.RETURN_GENERATED_KEYS) == 0) {
-                return OptionalLong.empty();
-            }
+            return statement.executeUpdate(sql, Statement.RETURN_GENERATED_KEYS);
         } catch (SQLException e) {
             throw explained(e);
         }
+    }
+
+    static long generatedKey(Statement statement) throws SQLException {
         try (ResultSet keys = statement.getGeneratedKeys()) {
             long key = keys.next() ? keys.getLong(1) : 0;
             if (key <= 0) {
                 throw new MissingKeyException();
             }
-            return key == BUSY ? OptionalLong.empty() : OptionalLong.of(key);
+            return key;
         }
     }
 
@@ -127,9 +145,8 @@ final class LeaseTable {
         return updateLease(statement, "expires_at = " + after(remaining), heldBy(grant));
     }
 
-    /** Keeps the row, because it has the token. The expiry then tells how long the name has been unused. */
     boolean free(Statement statement, String name, String owner) throws SQLException {
-        return updateLease(statement, "owner = NULL, expires_at = " + NOW, heldBy(name, owner));
+        return updateLease(statement, FREE, heldBy(name, owner));
     }
 
     /** Deletes a row without raising the floor, so the name must never be used again. */
@@ -228,20 +245,20 @@ final class LeaseTable {
                 : e;
     }
 
-    private String heldBy(Grant grant) {
+    String heldBy(Grant grant) {
         return heldBy(grant.name(), grant.owner()) + " AND token = " + grant.token();
     }
 
-    private String heldBy(String name, String owner) {
+    String heldBy(String name, String owner) {
         return "id = " + id(name) + " AND owner = " + text(owner) + " AND expires_at > " + NOW;
     }
 
     /** A namespace contains no slash. */
-    private String id(String name) {
+    String id(String name) {
         return "'" + NameHashing.sha256Hex(namespace + "/" + name) + "'";
     }
 
-    private static String extended(Duration lease) {
+    static String extended(Duration lease) {
         return "GREATEST(expires_at + INTERVAL 1 MICROSECOND, " + after(lease) + ")";
     }
 

@@ -39,6 +39,13 @@ class LeaseTableIT {
         }
     }
 
+    @Nested
+    class Batches extends LeaseBatchContract {
+        Batches() {
+            super(TestServer.shared(), "mysql");
+        }
+    }
+
     @Test
     void tablesAreCheckedOnThePrimary() throws Exception {
         TestServer primary = TestServer.shared();

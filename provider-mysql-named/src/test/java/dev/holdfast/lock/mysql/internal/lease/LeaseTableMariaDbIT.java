@@ -12,6 +12,7 @@ import dev.holdfast.lock.mysql.MySqlLockProvider;
 import dev.holdfast.lock.mysql.TestServer;
 import java.sql.Connection;
 import java.sql.ResultSet;
+import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,13 +32,28 @@ class LeaseTableMariaDbIT {
         SERVER.close();
     }
 
+    /** The text of a write would fail on a read-only replica, and stop its replication. */
+    private static void assertWritesAreLoggedAsRows() throws SQLException {
+        List<String> events = new ArrayList<>();
+        try (Connection admin = SERVER.admin();
+                Statement statement = admin.createStatement();
+                ResultSet rows = statement.executeQuery(
+                        "SHOW BINLOG EVENTS IN '" + SERVER.queryOne("SHOW MASTER STATUS") + "'")) {
+            while (rows.next()) {
+                if (rows.getString("Info").contains("read_only")) {
+                    events.add(rows.getString("Event_type"));
+                }
+            }
+        }
+        assertThat(events).containsOnly("Annotate_rows");
+    }
+
     @Nested
     class Schema extends LeaseSchemaContract {
         Schema() {
             super(SERVER);
         }
 
-        /** The text of a write would fail on a read-only replica, and stop its replication. */
         @Test
         void binaryLogNeverGetsTheTextOfAWrite() throws Exception {
             try (LockClient client = open()) {
@@ -46,18 +62,7 @@ class LeaseTableMariaDbIT {
             }
             server.run("UPDATE holdfast_lease SET expires_at = '2020-01-01'");
             open().close(); // sweeps the row
-            List<String> events = new ArrayList<>();
-            try (Connection admin = server.admin();
-                    Statement statement = admin.createStatement();
-                    ResultSet rows = statement.executeQuery(
-                            "SHOW BINLOG EVENTS IN '" + server.queryOne("SHOW MASTER STATUS") + "'")) {
-                while (rows.next()) {
-                    if (rows.getString("Info").contains("read_only")) {
-                        events.add(rows.getString("Event_type"));
-                    }
-                }
-            }
-            assertThat(events).containsOnly("Annotate_rows");
+            assertWritesAreLoggedAsRows();
 
             assertThatThrownBy(() ->
                             open(TestServer.dataSource(server.address(), "&sessionVariables=binlog_format=STATEMENT")))
@@ -78,6 +83,19 @@ class LeaseTableMariaDbIT {
 
             assertThatThrownBy(() -> LockClient.open(MySqlLockProvider.on(source), LockOptions.parse("mysql:")))
                     .hasMessageContaining("set lease-table=false");
+        }
+    }
+
+    @Nested
+    class Batches extends LeaseBatchContract {
+        Batches() {
+            super(SERVER, "mariadb");
+        }
+
+        @Test
+        void binaryLogNeverGetsTheTextOfABatch() throws Exception {
+            concurrentCallsShareTheirRequests(false);
+            assertWritesAreLoggedAsRows();
         }
     }
 
