@@ -161,9 +161,8 @@ public abstract class PollingBackend implements LockBackend {
     }
 
     @Override
-    public boolean abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        // Cleanups share the queue of the acquires, so that timed-out acquires cannot outpace them (rule X7).
-        sendOn(acquires, deadline, timeout -> free(attempt.name(), attempt.id(), timeout));
+    public final boolean abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
+        sendCleanup(attempt.name(), attempt.id(), deadline);
         return false; // A delayed acquire may still arrive.
     }
 
@@ -179,6 +178,12 @@ public abstract class PollingBackend implements LockBackend {
     /** Like {@link #sendTake}, but runs {@link #free} for a release, in the {@link #releaseQueue}. */
     protected boolean sendFree(String name, String owner, long deadline) throws BackendException, InterruptedException {
         return send(deadline, timeout -> free(name, owner, timeout));
+    }
+
+    /** Like {@link #sendTake}, but runs {@link #free} to undo an acquire whose outcome is unknown. */
+    protected void sendCleanup(String name, String owner, long deadline) throws BackendException, InterruptedException {
+        // Cleanups share the queue of the acquires, so that timed-out acquires cannot outpace them (rule X7).
+        sendOn(acquires, deadline, timeout -> free(name, owner, timeout));
     }
 
     /** Returns the executor of the acquires and their cleanups, which keeps batches within the limit on threads. */

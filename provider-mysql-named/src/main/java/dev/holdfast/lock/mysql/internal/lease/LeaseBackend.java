@@ -10,7 +10,6 @@ import dev.holdfast.lock.mysql.internal.server.ConnectionSource;
 import dev.holdfast.lock.mysql.internal.server.LeaseSettings;
 import dev.holdfast.lock.mysql.internal.server.MySqlErrors;
 import dev.holdfast.lock.mysql.internal.server.MySqlSettings;
-import dev.holdfast.lock.spi.AcquireAttempt;
 import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.HoldState;
 import dev.holdfast.lock.spi.Inspection;
@@ -224,9 +223,10 @@ public final class LeaseBackend extends PollingBackend implements Inspection, Re
 
     /** One batch can leave many outcomes unknown, so their cleanups must share requests too (rule X7). */
     @Override
-    public boolean abandon(AcquireAttempt attempt, long deadline) throws BackendException, InterruptedException {
-        Optional<Boolean> result = cleanups.call(new Free(attempt.name(), attempt.id()), deadline);
-        return result.isEmpty() && super.abandon(attempt, deadline);
+    protected void sendCleanup(String name, String owner, long deadline) throws BackendException, InterruptedException {
+        if (cleanups.call(new Free(name, owner), deadline).isEmpty()) {
+            super.sendCleanup(name, owner, deadline);
+        }
     }
 
     /** Leaves out no cleanup, because most find nothing to free. The engine repeats them, also those of a locked row. */
