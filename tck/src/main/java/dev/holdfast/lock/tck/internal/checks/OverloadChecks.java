@@ -27,7 +27,7 @@ public interface OverloadChecks {
     @Test
     @Rule({"X9", "N6"})
     @Soak
-    @Exclusive
+    @Exclusive(inProcess = true)
     @Title("An overload ends with its cause")
     @Under(Condition.TIMED_OUT_REQUEST)
     default void X9_overloadEndsWithItsCause(CheckContext ctx) throws Exception {
