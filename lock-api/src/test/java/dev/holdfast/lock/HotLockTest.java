@@ -1,6 +1,7 @@
 package dev.holdfast.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -92,6 +93,24 @@ class HotLockTest extends VirtualTimeTestBase {
             link.hold();
             assertThat(outcomes(callers)).containsOnly(UNAVAILABLE);
             held.close();
+        });
+    }
+
+    @Test
+    void aResponseBeforeALongSilenceDoesNotMakeAFreeLockBusy() throws Exception {
+        timed(() -> {
+            LockClient client = distantClient();
+            Lease held = client.acquire(X);
+            // A reader gets no handoff, so it sends a request of its own.
+            CompletableFuture<Lease> reader =
+                    start(() -> client.acquire(X.shared().waitUpTo(s(1))));
+            time.sleep(ms(1));
+            provider.acquire = (backend, attempt, deadline) -> {
+                link.hold();
+                return null;
+            };
+            held.close();
+            assertThatThrownBy(() -> join(reader)).hasCauseInstanceOf(LockUnavailableException.class);
         });
     }
 

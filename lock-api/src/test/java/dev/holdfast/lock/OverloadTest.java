@@ -76,24 +76,24 @@ class OverloadTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void twoBlockedLocksSlowNoCallForAnother() throws Exception {
+    void blockedLocksSlowNoCallForAnother() throws Exception {
         hangSomeNames();
         timed(() -> {
             LockClient client = open();
-            startCalls(client, "hung", 2, s(30));
+            startCalls(client, "hung", 5, s(30));
             assertRareCallsAreInstant(client);
         });
     }
 
     @Test
-    void aSilentServerGetsOneAcquireAtATime() throws Exception {
+    void aSilentServerGetsFewAcquires() throws Exception {
         timed(() -> {
             LockClient client = open();
             reduceLimit(client);
             provider.acquires.set(0);
             startCalls(client, "n", 50, s(10));
             time.sleep(ms(9900));
-            assertThat(provider.acquires).hasValueLessThanOrEqualTo(6);
+            assertThat(provider.acquires).hasValueLessThanOrEqualTo(12);
         });
     }
 
@@ -105,6 +105,19 @@ class OverloadTest extends VirtualTimeTestBase {
             List<CompletableFuture<Boolean>> calls = startCalls(client, "n", 500, s(60));
             time.sleep(s(5));
             link.mend();
+            time.sleep(s(1));
+            assertThat(calls).allMatch(call -> call.getNow(false));
+        });
+    }
+
+    @Test
+    void aBurstWithShortWaitsSucceedsRightAfterTheOutage() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            reduceLimit(client);
+            link.mend();
+            link.delay(ms(40));
+            List<CompletableFuture<Boolean>> calls = startCalls(client, "n", 100, ms(300));
             time.sleep(s(1));
             assertThat(calls).allMatch(call -> call.getNow(false));
         });
@@ -161,24 +174,33 @@ class OverloadTest extends VirtualTimeTestBase {
     }
 
     @Test
-    void aConfirmedCleanupIsRepeatedEverMoreRarelyUntilTheLeaseEnds() throws Exception {
-        List<Long> tries = new ArrayList<>();
-        provider.beforeAbandon = (backend, attempt, deadline) -> {
-            tries.add(time.nanoTime());
-            return null;
-        };
+    void aLoneLateGrantIsUndoneSoon() throws Exception {
         timed(() -> {
             LockClient client = open();
             link.delayNextRequest();
             assertThat(join(startCall(client, X.name(), Duration.ZERO))).isFalse();
-            long failedAt = time.nanoTime();
-            time.sleep(s(29));
+            time.sleep(s(14));
             link.deliver();
             assertThat(other().tryAcquire(X)).as("the late grant").isEmpty();
+            assertThat(other().tryAcquire(X.waitUpTo(ms(1100)))).isPresent();
+        });
+    }
+
+    @Test
+    void manyCleanupsAreRepeatedEverMoreRarelyUntilTheLeaseEnds() throws Exception {
+        timed(() -> {
+            LockClient client = open();
+            for (int i = 0; i < 20; i++) {
+                link.delayNextRequest();
+                var unused = startCall(client, "n" + i, Duration.ZERO);
+                time.sleep(ms(1));
+            }
+            time.sleep(s(31));
+            link.deliver();
+            assertThat(server.size()).as("the late grants").isPositive();
             time.sleep(s(1));
-            assertThat(other().tryAcquire(X)).isPresent();
-            assertThat(tries).hasSizeLessThan(15);
-            assertThat(Duration.ofNanos(tries.get(1) - failedAt)).isLessThan(ms(100));
+            assertThat(server.size()).isZero();
+            assertThat(provider.abandoned).hasValueLessThan(20 * 15);
         });
     }
 }

@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /**
  * Releases votes on one node, and retries until the node confirms or the vote has expired. If the vote request may
  * still arrive late, retries continue for the whole lease even after a confirmation. A late arrival grows ever less
- * likely, so each of those delays is the release's age, and the retries do not keep a node overloaded (rule X9).
+ * likely, so those delays grow with the age and the number of the releases, and keep no node overloaded (rule X9).
  *
  * <p>A retry starts only when the previous try has ended. One that overtook the first try would make that report the
  * vote as missing, and so the lease as lost. This class is thread-safe.
@@ -101,15 +101,19 @@ final class PendingReleases {
             if (response != null && !attempt.mayVoteLate(node)) {
                 pending.remove(attempt);
             } else {
-                long now = time.nanoTime();
-                long lastTry = unreleased.expiresAt - 2 * RETRY_INTERVAL;
-                unreleased.retryAt =
-                        response == null ? now : Deadlines.earlier(now + (now - unreleased.startedAt), lastTry);
+                unreleased.retryAt = response == null ? time.nanoTime() : backedOff(unreleased);
                 unreleased.needsRetry.set(true);
                 retryAlarm.setIn(RETRY_INTERVAL);
             }
             callback.completed(response, failure);
         });
+    }
+
+    /** The alarm adds up to one interval to the result. */
+    private long backedOff(Unreleased unreleased) {
+        long now = time.nanoTime();
+        long delay = Math.min(now - unreleased.startedAt, (2L * pending.size() - 1) * RETRY_INTERVAL);
+        return Deadlines.earlier(now + delay, unreleased.expiresAt - 2 * RETRY_INTERVAL);
     }
 
     private void retry() {

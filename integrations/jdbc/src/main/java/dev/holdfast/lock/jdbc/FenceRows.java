@@ -33,6 +33,8 @@ final class FenceRows {
 
     private static final Set<String> POSTGRESQL_TIMEOUTS = Set.of("57014", "55P03");
     private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
+    /** With {@code sql_safe_updates}, MariaDB refuses a delete that joins a subquery. */
+    private static final int MARIADB_UNSAFE_UPDATE = 1175;
 
     private record Row(String key, Lease lease) {}
 
@@ -60,7 +62,8 @@ final class FenceRows {
         server = ServerSetup.of(connection);
         try {
             for (List<Row> batch : batches) {
-                // A holder that has lost a lease, perhaps while it waited, must not displace the next one.
+                // A holder that has lost a lease, perhaps while it waited, sends no claim that could displace the next
+                // one.
                 leases.forEach(Lease::ensureHeld);
                 upsert(connection, batch, wait.dividedBy(batches.size()));
                 written = true;
@@ -134,15 +137,25 @@ final class FenceRows {
      */
     void clear(Connection connection, Duration wait) throws SQLException {
         for (List<Row> batch : batches) {
-            List<Row> left = batch;
-            if (batch.size() > 1 && server.skipsLockedRows()) {
-                int deleted = update(
-                        connection, FenceTable.deleteUnlocked(connection, batch.size()), keysAndClaims(batch), wait);
-                left = deleted == batch.size() ? List.of() : find(connection, batch, "");
-            }
+            List<Row> left =
+                    batch.size() > 1 && server.skipsLockedRows() ? deleteUnlocked(connection, batch, wait) : batch;
             for (Row row : left) {
                 update(connection, FenceTable.delete(connection, 1), keysAndClaims(List.of(row)), wait);
             }
+        }
+    }
+
+    /** Returns the rows that are left. */
+    private static List<Row> deleteUnlocked(Connection connection, List<Row> batch, Duration wait) throws SQLException {
+        String sql = FenceTable.deleteUnlocked(connection, batch.size());
+        try {
+            int deleted = update(connection, sql, keysAndClaims(batch), wait);
+            return deleted == batch.size() ? List.of() : find(connection, batch, "");
+        } catch (SQLException e) {
+            if (e.getErrorCode() == MARIADB_UNSAFE_UPDATE) {
+                return batch;
+            }
+            throw e;
         }
     }
 

@@ -48,6 +48,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** Tests the fence against failed commits and rollbacks, old snapshots and XA, on real servers. */
 class FenceFaultsIT {
@@ -237,6 +238,17 @@ class FenceFaultsIT {
                 xa.close();
             }
             assertThat(sold(source)).isZero();
+        }
+
+        @Test
+        void groupLeavesNoRowWithSafeUpdates() throws Exception {
+            try (Cart cart = new Cart(Cart.names(3));
+                    Connection connection = source.getConnection()) {
+                Seller.on(connection).execute("SET sql_safe_updates = 1");
+                cart.claim(new SingleConnectionDataSource(connection, true)).close();
+                Seller.on(connection).execute("SET sql_safe_updates = 0");
+            }
+            assertThat(admin.queryForList("SELECT 1 FROM holdfast_fence")).isEmpty();
         }
 
         @Test

@@ -24,7 +24,7 @@ final class Mutants {
                         "X7_cleanupKeepsUpWithCallsThatTimeOut"),
                 Mutant.of(
                         "keeps sending to a silent server",
-                        "internal/engine/task/AdaptiveLimit.java",
+                        "internal/engine/task/ShardLimit.java",
                         "limit = 1;",
                         "limit = AcquireLimiter.LIMIT;",
                         "of the calls succeeded",

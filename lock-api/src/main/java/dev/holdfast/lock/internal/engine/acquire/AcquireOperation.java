@@ -114,6 +114,7 @@ public final class AcquireOperation extends Repairable implements Operation {
     /** Whether the local wait has passed its limit, because no request for the lock had ended yet. */
     private boolean inGracePeriod;
 
+    private boolean waitedForTurn;
     private @Nullable Lease lease;
 
     /** Begins the operation, or throws {@link IllegalArgumentException} if the backend cannot grant the lease. */
@@ -259,9 +260,7 @@ public final class AcquireOperation extends Repairable implements Operation {
         if (!receiveTurn(queued)) {
             throw EngineErrors.clientClosed(context.config());
         }
-        if (table.status(entry()).failure() == null) {
-            entry().respondedAt().ifPresent(retries::inheritResponse);
-        }
+        waitedForTurn = true;
         if (attempt.shared()) {
             table.admitNext(entry());
             if (table.status(entry()).readerGranted()) {
@@ -331,10 +330,7 @@ public final class AcquireOperation extends Repairable implements Operation {
             if (!EngineErrors.isRetryable(e)) {
                 throw translate(e);
             }
-            retries.recordFailure(e);
-            if (retries.failure() == null) {
-                deferLateWaiters(time.nanoTime() - sentAt);
-            }
+            recordFailure(e, time.nanoTime() - sentAt);
             if (retries.isUnreportedOutage()) {
                 context.client()
                         .log()
@@ -353,12 +349,19 @@ public final class AcquireOperation extends Repairable implements Operation {
     }
 
     /**
-     * Passes over the waiters that have too little time for a request, after the end of this wait has cut one short. In a
-     * steady stream of callers, each would otherwise get its turn too late, even for a free lock.
+     * Records a failed request. If a late turn left too little time for a response, the response to the caller ahead
+     * decides between busy and unavailable. Waiters with as little time are then passed over, or each caller of a steady
+     * stream would get its turn too late, even for a free lock.
      */
-    private void deferLateWaiters(long tooShort) {
-        if (context.backend().observed().effective().fairness() != Fairness.FIFO) {
-            table.deferWaiters(entry(), time.nanoTime() + 2 * tooShort);
+    private void recordFailure(BackendException failure, long duration) {
+        boolean tooShort = duration <= 2 * (context.limiter().latestResponseTime() + RetryPolicy.GRACE);
+        if (waitedForTurn && tooShort && table.status(entry()).failure() == null) {
+            entry().respondedAt().ifPresent(retries::inheritResponse);
+        }
+        retries.recordFailure(failure);
+        if (retries.failure() == null
+                && context.backend().observed().effective().fairness() != Fairness.FIFO) {
+            table.deferWaiters(entry(), time.nanoTime() + 2 * duration);
         }
     }
 

@@ -59,6 +59,11 @@ public final class AcquireLimiter implements MaintenanceLoop.Job {
         return underOverload.send(name, deadline, () -> send(deadline, request));
     }
 
+    /** Returns how many nanoseconds the latest acquire with a response took. */
+    public long latestResponseTime() {
+        return underOverload.latestResponseTime();
+    }
+
     /**
      * Sends the request as soon as the limit allows it.
      *

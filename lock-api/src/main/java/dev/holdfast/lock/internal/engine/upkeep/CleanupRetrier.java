@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * server checks the owner ID at every step, so a retry never affects another holder.
  *
  * <p>The first confirmation is repeated soon, because it may have overtaken the acquire on another connection. After the
- * second, a late arrival grows ever less likely, so each delay is the task's age, up to a last try just before the expiry.
+ * second, a late arrival grows ever less likely, so the delay grows with the task's age. It stays short while there are
+ * few tasks, and the last try comes just before the expiry.
  *
  * <p>The first try of a task usually frees the lock, so as many of them run at once as the client admits acquires (rule
  * X7). A call can still end sooner than its cleanup, so acquires wait while the first tries are {@linkplain #isBehind
@@ -45,6 +46,7 @@ public final class CleanupRetrier {
     private static final int REPETITION_THREADS = 32;
     private static final long FIRST_DELAY = Duration.ofMillis(50).toNanos();
     private static final long USUAL_MAX_DELAY = Duration.ofMillis(500).toNanos();
+    private static final long DELAY_PER_TASK = Duration.ofSeconds(1).toNanos();
 
     /** How long the release of a lost lock waits for its loss listeners, so that the holder is told first. */
     private static final long LISTENER_HEAD_START = Duration.ofMillis(100).toNanos();
@@ -163,8 +165,9 @@ public final class CleanupRetrier {
     }
 
     /** Returns the time of the next try for a task that only guards against a late request. */
-    private static long backedOff(Task task, long now) {
-        return Deadlines.earlier(now + (now - task.startedAt), task.attempt.expiresOnServerAt() - USUAL_MAX_DELAY);
+    private long backedOff(Task task, long now) {
+        long delay = Math.min(now - task.startedAt, tasks.size() * DELAY_PER_TASK);
+        return Deadlines.earlier(now + delay, task.attempt.expiresOnServerAt() - USUAL_MAX_DELAY);
     }
 
     /** The delay grows with the task's age, so that a lease of a day does not cost two requests per second. */
@@ -226,8 +229,8 @@ public final class CleanupRetrier {
     }
 
     private boolean send(Task task, Cleanup cleanup) throws BackendException, InterruptedException {
-        // Unlike a caller, a cleanup has its whole timeout, however long it has waited for the limit.
-        long noHurry = config.operationDeadline() + config.operationTimeout();
+        // Unlike a caller, a cleanup has its whole timeout after the wait, so it never goes ahead of the limit.
+        long noHurry = config.operationDeadline() + 2 * config.operationTimeout();
         return underOverload.send(task.attempt.name(), noHurry, () -> {
             if (closed) {
                 throw new BackendException(BackendException.Kind.UNAVAILABLE, "the client is closed", null);

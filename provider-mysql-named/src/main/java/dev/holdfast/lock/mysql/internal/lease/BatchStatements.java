@@ -16,6 +16,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.StringJoiner;
 import java.util.function.Function;
@@ -143,14 +144,18 @@ final class BatchStatements {
                 .toList();
     }
 
-    /** Returns the leases whose rows no other transaction has locked. */
-    List<Extension> findUnlocked(Statement statement, List<Extension> leases) throws SQLException {
-        Map<String, Long> locked = query(
+    /**
+     * Returns the leases that a request of their own can decide without a long wait. That includes a revoked lease whose
+     * row the next holder has locked, because a caller that is about to commit must learn of the loss.
+     */
+    List<Extension> findUnblocked(Statement statement, List<Extension> leases) throws SQLException {
+        Map<String, Long> blocked = query(
                 statement,
                 "SELECT id, token FROM holdfast_lease seen WHERE "
-                        + idIn(leases, each -> each.grant().name()) + " AND " + LOCKED);
+                        + idIn(leases, each -> each.grant().name()) + " AND " + HELD + " AND " + LOCKED);
         return leases.stream()
-                .filter(each -> !locked.containsKey(table.id(each.grant().name())))
+                .filter(each -> !Objects.equals(
+                        blocked.get(table.id(each.grant().name())), each.grant().token()))
                 .toList();
     }
 

@@ -188,7 +188,7 @@ public final class LeaseBackend extends PollingBackend implements Inspection, Re
             List<Extension> leftOut =
                     leases.stream().filter(each -> !states.containsKey(each)).toList();
             if (!leftOut.isEmpty()) {
-                for (Extension each : sendRenewal(deadline, statement -> batches.findUnlocked(statement, leftOut))) {
+                for (Extension each : sendRenewal(deadline, statement -> batches.findUnblocked(statement, leftOut))) {
                     states.put(each, renewals.get(leases.indexOf(each)).hold().renew(each.lease(), deadline));
                 }
             }

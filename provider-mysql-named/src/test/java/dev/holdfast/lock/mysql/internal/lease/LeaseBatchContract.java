@@ -190,6 +190,27 @@ abstract class LeaseBatchContract extends LeaseTableFixture {
                 .containsExactly("lost");
     }
 
+    /** A caller confirms its leases with this request before it commits. */
+    @Test
+    void lossIsReportedWhileTheNextHolderHasLockedTheRow() throws Exception {
+        connect("clock", "");
+        List<Hold> holds = holds(acquire("a", "lost"));
+        server.run("UPDATE holdfast_lease SET owner = 'rival', token = token + 1 WHERE name = 'lost'");
+        try (Connection admin = server.admin();
+                Statement rival = admin.createStatement()) {
+            admin.setAutoCommit(false);
+            rival.execute("UPDATE holdfast_lease SET owner = NULL WHERE id = '"
+                    + server.queryOne("SELECT id FROM holdfast_lease WHERE name = 'lost'") + "'");
+            handler = (sql, statement) -> {
+                if (sql.startsWith("UPDATE holdfast_lease")) {
+                    admin.commit();
+                }
+                return statement.call();
+            };
+            assertThat(renew(holds)).hasExactlyElementsOfTypes(HoldState.Held.class, HoldState.Lost.class);
+        }
+    }
+
     @Test
     void blockedRowDelaysOnlyItsOwnLock() throws Exception {
         connect("clock", "");
