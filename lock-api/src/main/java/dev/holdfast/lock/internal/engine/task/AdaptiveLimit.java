@@ -59,7 +59,7 @@ public final class AdaptiveLimit {
             return measure(key, name, request);
         }
         long now = time.nanoTime();
-        Slot slot = new Slot(name, now + (deadline - now) / 2, deadline);
+        Slot slot = new Slot(name, deadline - Math.min((deadline - now) / 2, timeout / 4), deadline);
         try {
             mutex.run(() -> shard.enter(slot));
             if (!awaitSlot(shard, slot, Deadlines.earlier(deadline, now + timeout))) {
@@ -77,7 +77,7 @@ public final class AdaptiveLimit {
     }
 
     private boolean awaitSlot(ShardLimit shard, Slot slot, long until) throws InterruptedException {
-        if (slot.halfTime - until < 0 && !time.await(slot.granted, slot.halfTime)) {
+        if (slot.urgentAt - until < 0 && !time.await(slot.granted, slot.urgentAt)) {
             mutex.run(shard::admit);
         }
         return time.await(slot.granted, until);

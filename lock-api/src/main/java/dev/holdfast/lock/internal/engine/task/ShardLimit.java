@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * first, because it has the most time left.
  *
  * <p>The limit must fail no call that the server could serve. While responses are quick, a caller therefore goes ahead
- * when half of its time is over. Names that time out while others get responses may be blocked rows (rule N7), so they
+ * when its time is running out. Names that time out while others get responses may be blocked rows (rule N7), so they
  * neither lower the limit nor take the last slot.
  */
 final class ShardLimit {
@@ -34,15 +34,15 @@ final class ShardLimit {
     /** A caller's claim to send one request. */
     static final class Slot {
         final CompletableFuture<@Nullable Void> granted = new CompletableFuture<>();
-        final long halfTime;
+        final long urgentAt;
         private final String name;
         private final long deadline;
         /** Whether no recent request for the name has timed out. */
         private boolean fresh;
 
-        Slot(String name, long halfTime, long deadline) {
+        Slot(String name, long urgentAt, long deadline) {
             this.name = name;
-            this.halfTime = halfTime;
+            this.urgentAt = urgentAt;
             this.deadline = deadline;
         }
     }
@@ -164,7 +164,7 @@ final class ShardLimit {
             return true;
         }
         boolean hasTime = slot.deadline - now > latestResponseTime;
-        return hasTime && (inFlight < limit || (respondsQuickly && now - slot.halfTime >= 0));
+        return hasTime && (inFlight < limit || (respondsQuickly && now - slot.urgentAt >= 0));
     }
 
     private void count(Slot slot, int change) {

@@ -230,7 +230,7 @@ public final class CleanupRetrier {
 
     private boolean send(Task task, Cleanup cleanup) throws BackendException, InterruptedException {
         // Unlike a caller, a cleanup has its whole timeout after the wait, so it never goes ahead of the limit.
-        long noHurry = config.operationDeadline() + 2 * config.operationTimeout();
+        long noHurry = config.operationDeadline() + config.operationTimeout();
         return underOverload.send(task.attempt.name(), noHurry, () -> {
             if (closed) {
                 throw new BackendException(BackendException.Kind.UNAVAILABLE, "the client is closed", null);

@@ -205,6 +205,8 @@ final class PipelineQueue {
         mutex.lock();
         try {
             PipelinedRequest request = inFlight.removeOldest();
+            // A connection that delivers responses is not silent, and replacing it would only add to the server's load.
+            silenceToleratedUntil = Deadlines.later(silenceToleratedUntil, time.nanoTime() + responseTimeout);
             if (request != null && timeoutFactor > 1 && isPromptScript(request)) {
                 timeoutFactor = 1;
             }

@@ -38,7 +38,7 @@ public final class PipelinedConnection {
      *
      * @param firstConnect the limit of the first connection attempt, including the handshake
      * @param reconnect the limit of later attempts
-     * @param response how long the oldest request may wait for its response before the connection is replaced
+     * @param response how long requests may wait without any response before the connection is replaced
      */
     public record Timeouts(long firstConnect, long reconnect, long response) {}
 
