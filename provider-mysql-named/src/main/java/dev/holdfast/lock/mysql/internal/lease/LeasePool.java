@@ -12,14 +12,19 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Lends up to {@code connections} sessions for the lease table, in the order of the requests. This class is thread-safe.
  *
  * <p>A general pool would add a dependency whose version belongs to the application, test idle connections with a
  * further round trip, and report a rejected login as a timeout.
+ *
+ * <p>After a failure, the requests wait for one new session instead of each opening its own. Such a session takes a dozen
+ * round trips, and many of them would keep a recovering server from the renewals (rule X9).
  */
 final class LeasePool {
     /** Exceeds the interval between probes, so that one session stays open. */
@@ -33,10 +38,14 @@ final class LeasePool {
         LeaseSession open(long deadline) throws BackendException, InterruptedException;
     }
 
+    /** An attempt to open the first session after a failure. Another may start once it is overdue. */
+    private record Trial(CompletableFuture<@Nullable Void> ended, long overdueAt) {}
+
     private final Opener opener;
     private final boolean borrowed;
     private final String server;
     private final TimeSource time;
+    private final long trialTime;
     private final Semaphore permits;
 
     // Guards the fields below.
@@ -45,6 +54,8 @@ final class LeasePool {
     private final Deque<LeaseSession> idle;
 
     private final List<LeaseSession> busy;
+    private boolean recovering;
+    private @Nullable Trial trial;
     private boolean closed;
 
     LeasePool(Opener opener, boolean borrowed, MySqlSettings settings, int size, TimeSource time) {
@@ -52,6 +63,7 @@ final class LeasePool {
         this.borrowed = borrowed;
         this.server = settings.server();
         this.time = time;
+        this.trialTime = 2 * settings.operationTimeout();
         this.permits = new Semaphore(size, true);
         this.idle = new ArrayDeque<>(size);
         this.busy = new ArrayList<>(size);
@@ -62,6 +74,17 @@ final class LeasePool {
             throw MySqlErrors.unavailable(server, "all connections wait for responses; check the server's load", null);
         }
         try {
+            return reuseOrOpen(deadline);
+        } catch (BackendException | InterruptedException | RuntimeException | Error e) {
+            permits.release();
+            throw e;
+        }
+    }
+
+    private LeaseSession reuseOrOpen(long deadline) throws BackendException, InterruptedException {
+        while (true) {
+            Trial own = new Trial(new CompletableFuture<>(), time.nanoTime() + trialTime);
+            Trial other;
             mutex.lock();
             try {
                 requireOpen();
@@ -69,14 +92,29 @@ final class LeasePool {
                     busy.add(idle.element());
                     return idle.pop();
                 }
+                other = recovering && isRunning(trial) ? trial : null;
+                if (recovering && other == null) {
+                    trial = own;
+                }
             } finally {
                 mutex.unlock();
             }
-            return add(opener.open(deadline));
-        } catch (BackendException | InterruptedException | RuntimeException | Error e) {
-            permits.release();
-            throw e;
+            if (other == null) {
+                try {
+                    return add(opener.open(deadline));
+                } finally {
+                    own.ended.complete(null);
+                }
+            }
+            time.await(other.ended, Deadlines.earlier(deadline, other.overdueAt));
+            if (Deadlines.hasPassed(time, deadline)) {
+                throw MySqlErrors.unavailable(server, "connecting timed out", null);
+            }
         }
+    }
+
+    private boolean isRunning(@Nullable Trial trial) {
+        return trial != null && !trial.ended.isDone() && !Deadlines.hasPassed(time, trial.overdueAt);
     }
 
     private LeaseSession add(LeaseSession session) throws BackendException {
@@ -89,6 +127,7 @@ final class LeasePool {
                     time.schedule(this::trim, session.retireAt);
                 }
                 busy.add(session);
+                recovering = false;
                 return session;
             } finally {
                 mutex.unlock();
@@ -136,6 +175,7 @@ final class LeasePool {
     /** Makes all later requests use new sessions. Running requests finish. */
     void retireAll() {
         mutex.run(() -> {
+            recovering = true;
             idle.forEach(session -> session.retired = true);
             busy.forEach(session -> session.retired = true);
         });
