@@ -147,7 +147,7 @@ class OverloadTest extends VirtualTimeTestBase {
             LockClient client = open();
             reduceLimit(client);
             link.mend();
-            time.sleep(s(10));
+            time.sleep(s(1));
             link.delay(ms(100));
             List<CompletableFuture<Boolean>> calls = startCalls(client, "n", 100, ms(250));
             time.sleep(s(1));

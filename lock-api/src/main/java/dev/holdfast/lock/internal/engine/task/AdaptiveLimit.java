@@ -59,7 +59,7 @@ public final class AdaptiveLimit {
             return measure(key, name, request);
         }
         long now = time.nanoTime();
-        Slot slot = new Slot(name, deadline - Math.min((deadline - now) / 2, timeout / 4), deadline);
+        Slot slot = new Slot(name, deadline - timeout / 4, deadline);
         try {
             mutex.run(() -> shard.enter(slot));
             if (!awaitSlot(shard, slot, Deadlines.earlier(deadline, now + timeout))) {

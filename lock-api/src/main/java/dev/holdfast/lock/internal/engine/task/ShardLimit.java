@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * first, because it has the most time left.
  *
  * <p>The limit must fail no call that the server could serve. While responses are quick, a caller therefore goes ahead
- * when its time is running out. Names that time out while others get responses may be blocked rows (rule N7), so they
+ * when its time is running out, and a client that has been idle starts without a limit. Names that time out while others get responses may be blocked rows (rule N7), so they
  * neither lower the limit nor take the last slot.
  */
 final class ShardLimit {
@@ -63,6 +63,7 @@ final class ShardLimit {
     private long responses;
     private long silentSince;
     private long timedOutAt;
+    private long activeAt;
     private long rememberedUntil;
     private boolean respondsQuickly;
     private long latestResponseTime;
@@ -91,6 +92,7 @@ final class ShardLimit {
         }
         failure = latest;
         timedOutAt = time.nanoTime();
+        activeAt = timedOutAt;
         respondsQuickly = false;
         remember();
         if (silentNames.isEmpty()) {
@@ -127,6 +129,9 @@ final class ShardLimit {
     }
 
     void enter(Slot slot) {
+        if (inFlight == 0 && Deadlines.hasPassed(time, activeAt + timeout / 2)) {
+            lift();
+        }
         slot.fresh = !responsesBeforeTimeout.containsKey(slot.name);
         waiting.addFirst(slot);
         admit();
@@ -168,6 +173,7 @@ final class ShardLimit {
     }
 
     private void count(Slot slot, int change) {
+        activeAt = time.nanoTime();
         inFlight += change;
         freshInFlight += slot.fresh ? change : 0;
     }
