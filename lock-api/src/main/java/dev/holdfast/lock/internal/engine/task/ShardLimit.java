@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  * that waited in the server's queue lowers it by one, and each timeout halves it. Meanwhile the newest caller goes
  * first, because it has the most time left.
  *
- * <p>The limit must fail no call that the server could serve. While responses are quick, a caller therefore goes ahead
- * when its time is running out, and a client that has been idle starts without a limit. Names that time out while others get responses may be blocked rows (rule N7), so they
- * neither lower the limit nor take the last slot.
+ * <p>The limit should fail no call that the server could serve. While responses are quick, a caller therefore goes ahead
+ * when its time is running out, and a client that has been idle starts without a limit. Names that time out while
+ * others get responses may be blocked rows (rule N7), so they neither lower the limit nor take the last slot.
  */
 final class ShardLimit {
     /** Timeouts on fewer names do not show that a shard is silent. */
