@@ -1,5 +1,6 @@
 package dev.holdfast.lock.spi.support;
 
+import dev.holdfast.lock.spi.BackendException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockGuarantees;
@@ -35,6 +36,22 @@ class ProbeCacheTest {
         assertThat(cache.observed()).isSameAs(first);
         cache.publish(-1);
         assertThat(cache.observed()).isNotEqualTo(first);
+    }
+
+    @Test
+    void aProbeThatTimesOutIsRepeatedAfterFourTimesItsDuration() throws Exception {
+        ProbeCache<Observed> silent = new ProbeCache<>(time, cache.observed(), observed -> observed, () -> {
+            probes.incrementAndGet();
+            time.sleep(Duration.ofSeconds(2));
+            throw new BackendException(BackendException.Kind.UNAVAILABLE, "timed out", null);
+        });
+        time.run(() -> {
+            silent.invalidate();
+            time.sleep(Duration.ofSeconds(25));
+            assertThat(probes).hasValue(3);
+            silent.close();
+            return true;
+        });
     }
 
     @Test

@@ -74,8 +74,8 @@ class PipelineQueueTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"true, 1, 2", "true, 3, 4", "false, 1, 4"})
-    void onlyAPromptResponseToAScriptRestoresTheTimeout(boolean isScript, int responseSeconds, int timeoutSeconds)
+    @CsvSource({"true, 400, 2", "true, 600, 4", "false, 400, 4"})
+    void onlyAPromptResponseToAScriptRestoresTheTimeout(boolean isScript, int responseMillis, int timeoutSeconds)
             throws Exception {
         PipelinedRequest request = isScript
                 ? PipelinedRequest.script(KeyScan.SCRIPT, () -> new byte[0][], PipelinedRequest.ResponseHandler.NONE)
@@ -84,9 +84,24 @@ class PipelineQueueTest {
         time.run(() -> {
             submit(0);
             queue.add(List.of(request), false);
-            time.sleep(Duration.ofSeconds(responseSeconds));
+            time.sleep(Duration.ofMillis(responseMillis));
             assertThat(queue.takeOldest()).isSameAs(request);
             assertTimesOutAfter(Duration.ofSeconds(timeoutSeconds));
+            return queue;
+        });
+    }
+
+    @Test
+    void aConnectionThatDeliversResponsesIsNotSilent() throws Exception {
+        time.run(() -> {
+            submit(4);
+            for (int i = 0; i < 3; i++) {
+                time.sleep(Duration.ofMillis(1500));
+                assertThat(queue.isAttached()).isTrue();
+                assertThat(queue.takeOldest()).isNotNull();
+            }
+            time.sleep(Duration.ofMillis(2001));
+            assertThat(queue.isAttached()).isFalse();
             return queue;
         });
     }
