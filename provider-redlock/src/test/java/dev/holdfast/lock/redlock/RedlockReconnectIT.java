@@ -116,7 +116,13 @@ class RedlockReconnectIT extends SharedNodes {
         }
         assertThatThrownBy(() -> backend.acquire(attempt, Wait.inMillis(200))).isInstanceOf(BackendException.class);
 
-        Wait.until("the cleanup is final", () -> backend.abandon(attempt, Wait.inMillis(2000)));
+        Wait.until("the cleanup is final", () -> {
+            try {
+                return backend.abandon(attempt, Wait.inMillis(2000));
+            } catch (BackendException noQuorum) {
+                return false;
+            }
+        });
 
         long votesBefore = servers.counter(0, "commandstats", "cmdstat_set:calls=");
         for (int node = 0; node < 3; node++) {
