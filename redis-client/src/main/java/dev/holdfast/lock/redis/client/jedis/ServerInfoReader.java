@@ -1,5 +1,6 @@
 package dev.holdfast.lock.redis.client.jedis;
 
+import java.util.Iterator;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.ServerInfo;
 import dev.holdfast.lock.spi.BackendException;
@@ -52,12 +53,19 @@ final class ServerInfoReader {
         return String.valueOf(failure.getMessage());
     }
 
+    /** Takes one round trip, so that a probe ends in time on a server with a backlog. */
     private static Map<String, String> config(JedisConnection connection, List<String> parameters) {
         Map<String, String> values = new TreeMap<>();
         for (String parameter : parameters) {
-            List<?> pair = (List<?>) connection
-                    .jedis()
-                    .executeCommand(new CommandArguments(Command.CONFIG).addObjects("GET", parameter));
+            connection.jedis().sendCommand(new CommandArguments(Command.CONFIG).addObjects("GET", parameter));
+        }
+        Iterator<Object> responses = connection.jedis().getMany(parameters.size()).iterator();
+        for (String parameter : parameters) {
+            Object response = responses.next();
+            if (response instanceof JedisDataException error) {
+                throw error;
+            }
+            List<?> pair = (List<?>) response;
             if (pair.size() == 2 && text(pair.get(0)).equals(parameter)) {
                 values.put(parameter, text(pair.get(1)));
             } else if (pair.size() == 1 && pair.get(0) instanceof KeyValue<?, ?> entry) {
