@@ -1,11 +1,11 @@
 package dev.holdfast.lock.spi.support;
 
-import dev.holdfast.lock.spi.BackendException;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.lock.LockGuarantees;
 import dev.holdfast.lock.internal.memory.MemoryLockProvider;
 import dev.holdfast.lock.memory.VirtualTime;
+import dev.holdfast.lock.spi.BackendException;
 import dev.holdfast.lock.spi.LockBackend.Observed;
 import java.time.Duration;
 import java.util.List;

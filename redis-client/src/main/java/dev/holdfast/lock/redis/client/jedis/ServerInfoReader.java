@@ -1,10 +1,10 @@
 package dev.holdfast.lock.redis.client.jedis;
 
-import java.util.Iterator;
 import dev.holdfast.lock.redis.client.RedisErrors;
 import dev.holdfast.lock.redis.client.ServerInfo;
 import dev.holdfast.lock.spi.BackendException;
 import java.nio.charset.StandardCharsets;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -59,7 +59,8 @@ final class ServerInfoReader {
         for (String parameter : parameters) {
             connection.jedis().sendCommand(new CommandArguments(Command.CONFIG).addObjects("GET", parameter));
         }
-        Iterator<Object> responses = connection.jedis().getMany(parameters.size()).iterator();
+        Iterator<Object> responses =
+                connection.jedis().getMany(parameters.size()).iterator();
         for (String parameter : parameters) {
             Object response = responses.next();
             if (response instanceof JedisDataException error) {
