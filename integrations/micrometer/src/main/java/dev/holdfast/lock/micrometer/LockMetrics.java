@@ -60,6 +60,9 @@ public final class LockMetrics implements MeterBinder {
     private static final Map<MeterRegistry, Map<Tags, Gauges>> GAUGES =
             Collections.synchronizedMap(new WeakHashMap<>());
 
+    /** The bindings of each client. A framework's module and the application may both bind the same metrics. */
+    private static final Map<LockClient, Set<Binding>> BINDINGS = Collections.synchronizedMap(new WeakHashMap<>());
+
     private final LockClient client;
     private final Tags tags;
     private final @Nullable Function<? super String, String> group;
@@ -91,14 +94,20 @@ public final class LockMetrics implements MeterBinder {
     }
 
     /**
-     * Starts recording to the registry until the client is closed.
+     * Starts recording to the registry until the client is closed. Without groups, a second call for the same client, registry and tags has no effect.
      *
      * @throws IllegalStateException if the client is closed
      */
     @Override
     public void bindTo(MeterRegistry registry) {
-        client.addListener(new Meters(registry, tags, group));
+        if (group != null
+                || BINDINGS.computeIfAbsent(client, first -> ConcurrentHashMap.newKeySet())
+                        .add(new Binding(registry, tags))) {
+            client.addListener(new Meters(registry, tags, group));
+        }
     }
+
+    private record Binding(MeterRegistry registry, Tags tags) {}
 
     private record Hold(Object listener, long call) {}
 
