@@ -185,8 +185,8 @@ public final class LockRequest {
 
     /**
      * States that the lock guards no data of the caller's transaction. The Spring Boot starter then treats it like a name
-     * in {@code holdfast.transactions.ignore}. Use it where no pattern matches the names, as for the keys of Spring
-     * Integration's registry.
+     * in {@code holdfast.transactions.ignore}. The modules for Quarkus and Micronaut then allow the lock inside a
+     * transaction.
      */
     public LockRequest ignoreTransactions() {
         return new LockRequest(spec.withIgnoredTransactions());
