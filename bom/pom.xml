@@ -35,6 +35,11 @@
       </dependency>
       <dependency>
         <groupId>dev.holdfast</groupId>
+        <artifactId>holdfast-micronaut</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.holdfast</groupId>
         <artifactId>holdfast-provider-etcd</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -66,6 +71,11 @@
       <dependency>
         <groupId>dev.holdfast</groupId>
         <artifactId>holdfast-provider-zookeeper</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.holdfast</groupId>
+        <artifactId>holdfast-quarkus</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

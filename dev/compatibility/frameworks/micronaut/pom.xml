@@ -68,6 +68,14 @@
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-jdbc</artifactId>
     </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-micronaut</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.micronaut.micrometer</groupId>
+      <artifactId>micronaut-micrometer-core</artifactId>
+    </dependency>
   </dependencies>
 
   <build>

@@ -62,6 +62,14 @@
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-jdbc</artifactId>
     </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-quarkus</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.quarkus</groupId>
+      <artifactId>quarkus-micrometer</artifactId>
+    </dependency>
   </dependencies>
 
   <build>

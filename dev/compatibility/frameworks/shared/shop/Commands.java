@@ -7,6 +7,7 @@ import dev.holdfast.lock.LeaseLostException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.jdbc.TransactionFence;
+import io.micrometer.core.instrument.MeterRegistry;
 import jakarta.inject.Inject;
 import jakarta.inject.Singleton;
 import jakarta.transaction.Transactional;
@@ -31,6 +32,9 @@ class Commands {
     @Inject
     DataSource dataSource;
 
+    @Inject
+    MeterRegistry registry;
+
     void serve() {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> System.out.println("shutting down")));
         System.out.println("ready");
@@ -44,6 +48,8 @@ class Commands {
                     case "sell" -> shop.sell(sku);
                     case "sell-in-failing-caller" -> sellInFailingCaller(sku);
                     case "sell-and-catch" -> sellAndCatch(sku);
+                    case "lock-in-transaction" -> lockInTransaction(sku);
+                    case "metrics" -> registry.get("holdfast.lock.acquire").timer();
                     default -> throw new IllegalArgumentException(command);
                 }
             } catch (Exception | StackOverflowError e) {
@@ -58,6 +64,14 @@ class Commands {
         inventory.sell(-sku);
         shop.sell(sku);
         throw new IllegalStateException("the caller fails");
+    }
+
+    @Transactional
+    void lockInTransaction(int sku) throws Exception {
+        locks.run(LockRequest.of("sku:" + sku), lease -> {
+            System.out.println("the work ran");
+            inventory.sell(sku);
+        });
     }
 
     private void sellAndCatch(int sku) throws Exception {

@@ -71,13 +71,13 @@ record Consumer(Path directory) {
     }
 
     Run start(Jvm command) throws IOException {
+        return start(command.builder());
+    }
+
+    Run start(ProcessBuilder command) throws IOException {
         Path log = Files.createTempFile(directory, "run-", ".log");
         return new Run(
-                command.builder()
-                        .redirectErrorStream(true)
-                        .redirectOutput(log.toFile())
-                        .start(),
-                log);
+                command.redirectErrorStream(true).redirectOutput(log.toFile()).start(), log);
     }
 
     /** A process, which closing kills. */

@@ -18,6 +18,7 @@ import java.sql.DriverManager;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
@@ -85,18 +86,64 @@ class FrameworksIT {
     }
 
     private Consumer.Run start(String framework, String... jvmOptions) throws IOException {
+        return Consumer.of(framework, "shop").start(command(framework, jvmOptions));
+    }
+
+    private Jvm command(String framework, String... jvmOptions) {
         Consumer shop = Consumer.of(framework, "shop");
         Path quarkus = shop.directory().resolve("target/quarkus-app/quarkus-run.jar");
-        return shop.start(Jvm.java(jvmOptions)
+        return Jvm.java(jvmOptions)
                 .with(List.of(
                         "-Ddatabase=" + url,
                         "-Dlock-server=" + lockServer,
                         "-Dbroker=" + brokerAddress,
                         "-Dtopic=" + topic))
                 .with(
-                        framework.equals("quarkus")
+                        framework.startsWith("quarkus")
                                 ? List.of("-jar", quarkus.toString())
-                                : List.of("-cp", shop.classPath(), "shop.Main")));
+                                : List.of("-cp", shop.classPath(), "shop.Main"));
+    }
+
+    /** Runs a framework's minimal application with a further properties file, and returns its output. */
+    private String runMinimal(String framework, String properties, Map<String, String> environment) throws Exception {
+        Consumer shop = Consumer.of(framework + "-minimal", "shop");
+        Path file = Files.writeString(Files.createTempFile(shop.directory(), "more", ".properties"), properties);
+        ProcessBuilder builder = command(
+                        framework + "-minimal",
+                        "-Dquarkus.config.locations=" + file.toUri(),
+                        "-Dmicronaut.config.files=" + file)
+                .builder();
+        builder.environment().putAll(environment);
+        try (Consumer.Run run = shop.start(builder)) {
+            assertThat(run.process().onExit()).succeedsWithin(Duration.ofMinutes(1));
+            return run.output();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"quarkus", "micronaut"})
+    void environmentVariablesSetOptionsAndOthersOnlyWarn(String framework) throws Exception {
+        Map<String, String> environment = Map.of(
+                "HOLDFAST_OPTIONS_NAMESPACE", "variable",
+                "HOLDFAST_OPTIONS_CLOSE_TIMEOUT", "3s",
+                "HOLDFAST_SERVICE_HOST", "10.0.0.1",
+                "HOLDFAST_TOKEN", "1");
+        assertThat(runMinimal(framework, "holdfast.options.password=", environment))
+                .contains("locked in variable", "Ignoring [HOLDFAST_SERVICE_HOST]");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"quarkus", "micronaut"})
+    void startupFailsForABadProperty(String framework) throws Exception {
+        assertThat(runMinimal(framework, "holdfast.pasword=secret", Map.of()))
+                .contains("holdfast.pasword is unknown")
+                .doesNotContain("secret", "locked in");
+        assertThat(runMinimal(framework, "holdfast.options.label=${NOT_SET}", Map.of()))
+                .contains("NOT_SET")
+                .doesNotContain("locked in");
+        assertThat(runMinimal(framework, "holdfast.require=reentrant,survives:exclusion:server-restart", Map.of()))
+                .contains("does not meet the required guarantees")
+                .doesNotContain("locked in");
     }
 
     /** Sends a command to the broker, and returns its result. */
@@ -154,12 +201,28 @@ class FrameworksIT {
 
     /** The caller writes the sale -4, sells 4, and fails. */
     @ParameterizedTest
-    @ValueSource(strings = {"quarkus", "micronaut"})
+    @ValueSource(strings = {"quarkus", "quarkus-own-client"})
     void claimDoesNotCommitTheCallersWrites(String framework) throws Exception {
         try (Consumer.Run shop = start(framework)) {
             shop.send("sell-in-failing-caller 4");
             assertThat(outcome(shop, "sell-in-failing-caller 4")).endsWith("the caller fails");
             assertThat(sales()).containsExactly(4);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"quarkus", "micronaut", "quarkus-own-client", "micronaut-own-client"})
+    void lockInsideATransactionIsRefusedAndOneOutsideIsMeasured(String framework) throws Exception {
+        try (Consumer.Run shop = start(framework)) {
+            shop.send("lock-in-transaction 5");
+            assertThat(outcome(shop, "lock-in-transaction 5")).endsWith("Take the lock before the transaction begins");
+            assertThat(shop.output()).doesNotContain("the work ran");
+
+            shop.send("sell 5");
+            assertThat(outcome(shop, "sell 5")).isEqualTo("returned");
+            assertThat(sales()).containsExactly(5);
+            shop.send("metrics 0");
+            assertThat(outcome(shop, "metrics 0")).isEqualTo("returned");
         }
     }
 
@@ -184,7 +247,7 @@ class FrameworksIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"quarkus", "micronaut"})
+    @ValueSource(strings = {"quarkus", "micronaut", "quarkus-own-client", "micronaut-own-client"})
     void jobKeepsItsLeaseAndItsDatabaseAfterSigterm(String framework) throws Exception {
         try (Consumer.Run shop = start(framework)) {
             shop.awaitLog("(?m)^ready");
@@ -204,7 +267,7 @@ class FrameworksIT {
      * on while the client closes.
      */
     @ParameterizedTest
-    @ValueSource(strings = {"quarkus", "micronaut", "spring"})
+    @ValueSource(strings = {"quarkus", "micronaut", "quarkus-own-client", "micronaut-own-client", "spring"})
     void sigtermWithABacklogSkipsNoOrder(String framework) throws Exception {
         int soldBeforeSignal = 10;
         try (LockClient rival = LockProviders.open("postgresql://" + lockServer);

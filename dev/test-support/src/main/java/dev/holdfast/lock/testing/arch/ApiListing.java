@@ -63,6 +63,8 @@ public final class ApiListing {
                                 || type.getModifiers().contains(JavaModifier.PROTECTED))
                         .map(JavaClass::getName)
                         .filter(name -> !name.equals("module-info") && !name.contains(".internal."))
+                        // Micronaut generates these classes.
+                        .filter(name -> !name.contains(".$"))
                         .sorted()
                         .toList();
         StringBuilder out = new StringBuilder();

@@ -1,0 +1,132 @@
+package dev.holdfast.micronaut;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.holdfast.lock.LockClient;
+import dev.holdfast.lock.LockProviders;
+import dev.holdfast.lock.LockRequest;
+import dev.holdfast.lock.micrometer.LockMetrics;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.micronaut.context.ApplicationContext;
+import io.micronaut.context.annotation.Context;
+import io.micronaut.context.annotation.Factory;
+import io.micronaut.context.annotation.Requires;
+import io.micronaut.context.event.ShutdownEvent;
+import io.micronaut.runtime.event.annotation.EventListener;
+import jakarta.inject.Singleton;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class ClientBeanTest {
+    private static final LockRequest LOCK = LockRequest.of("lock");
+
+    @Factory
+    static class Application {
+        @Context
+        @Requires(property = "own-client")
+        LockClient client() {
+            return LockProviders.open("memory:?namespace=own");
+        }
+
+        @Singleton
+        @Requires(property = "registry")
+        MeterRegistry registry() {
+            return new SimpleMeterRegistry();
+        }
+
+        @Singleton
+        @Requires(property = "own-metrics")
+        LockMetrics metrics(LockClient client) {
+            return LockMetrics.of(client);
+        }
+    }
+
+    @Singleton
+    @Requires(property = "last-work")
+    static class LastWork {
+        boolean ran;
+
+        @EventListener
+        void run(ShutdownEvent event) throws InterruptedException {
+            ran = event.getSource().getBean(LockClient.class).tryRun(LOCK, lease -> {});
+        }
+    }
+
+    @Test
+    void propertiesConfigureTheClient() {
+        try (ApplicationContext context = ApplicationContext.run(Map.of(
+                "holdfast.uri", "memory:?namespace=uri",
+                "holdfast.options.namespace", "shop",
+                "holdfast.options.closeTimeout", "1s"))) {
+            assertThat(context.getBean(LockClient.class).namespace()).isEqualTo("shop");
+        }
+    }
+
+    @Test
+    void startupFailsWithoutAUri() {
+        assertThatThrownBy(() -> ApplicationContext.run(Map.of())).hasMessageContaining("holdfast.uri is not set");
+    }
+
+    @Test
+    void startupFailsForAnUnknownKey() {
+        assertThatThrownBy(() -> ApplicationContext.run(Map.of("own-client", true, "holdfast.pasword", "secret")))
+                .hasMessageContaining("holdfast.pasword is unknown")
+                .hasMessageNotContaining("secret");
+    }
+
+    @Test
+    void ownClientReplacesTheDefaultAndIsClosed() {
+        LockClient client;
+        try (ApplicationContext context =
+                ApplicationContext.run(Map.of("own-client", true, "holdfast.uri", "redis://unused"))) {
+            client = context.getBean(LockClient.class);
+            assertThat(client.namespace()).isEqualTo("own");
+        }
+        assertThatThrownBy(() -> client.acquire(LOCK)).hasMessageContaining("closed");
+    }
+
+    @Test
+    void requirementsAreReadForAnOwnClient() {
+        assertThatThrownBy(() -> ApplicationContext.run(
+                        Map.of("own-client", true, "holdfast.require", List.of("reentrant", "unheard-of"))))
+                .hasMessageContaining("\"unheard-of\"");
+    }
+
+    @Test
+    void clientClosesAfterTheApplicationsListeners() {
+        LastWork work;
+        try (ApplicationContext context =
+                ApplicationContext.run(Map.of("holdfast.uri", "memory:", "last-work", true))) {
+            work = context.getBean(LastWork.class);
+        }
+        assertThat(work.ran).isTrue();
+    }
+
+    @Test
+    void registryReceivesTheMetricsOnceEvenIfTheApplicationBindsThem() throws InterruptedException {
+        try (ApplicationContext context = ApplicationContext.run(Map.of("holdfast.uri", "memory:", "registry", true))) {
+            LockClient client = context.getBean(LockClient.class);
+            MeterRegistry registry = context.getBean(MeterRegistry.class);
+            client.run(LOCK, lease -> {});
+            LockMetrics.of(client).bindTo(registry);
+            client.run(LOCK, lease -> {});
+            client.close();
+            assertThat(registry.get("holdfast.lock.acquire")
+                            .tag("outcome", "acquired")
+                            .timer()
+                            .count())
+                    .isEqualTo(2);
+        }
+    }
+
+    @Test
+    void ownMetricsBeanReplacesTheDefault() {
+        try (ApplicationContext context =
+                ApplicationContext.run(Map.of("holdfast.uri", "memory:", "registry", true, "own-metrics", true))) {
+            assertThat(context.getBean(MeterRegistry.class).getMeters()).isEmpty();
+        }
+    }
+}
