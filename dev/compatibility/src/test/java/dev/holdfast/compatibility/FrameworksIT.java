@@ -129,7 +129,9 @@ class FrameworksIT {
                 "HOLDFAST_SERVICE_HOST", "10.0.0.1",
                 "HOLDFAST_TOKEN", "1");
         assertThat(runMinimal(framework, "holdfast.options.password=", environment))
-                .contains("locked in variable", "Ignoring [HOLDFAST_SERVICE_HOST]");
+                .contains("locked in variable")
+                .containsPattern("Ignoring .*HOLDFAST_SERVICE_HOST")
+                .doesNotContain("HOLDFAST_OPTIONS", "HOLDFAST_TOKEN");
     }
 
     @ParameterizedTest
