@@ -14,8 +14,10 @@ import dev.holdfast.lock.spi.TimeSource;
 import java.net.InetSocketAddress;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A connector to a primary of a Cluster, which verifies after each change of its connections that the address still
@@ -30,6 +32,11 @@ final class ClusterMember implements NodeConnector {
     private final AtomicLong changes = new AtomicLong(1);
     /** The number of changes before the latest successful check. */
     private volatile long verifiedChanges;
+
+    private volatile Check latestCheck = new Check(0, new CompletableFuture<>());
+
+    /** A check that began after this number of changes. */
+    private record Check(long changes, CompletableFuture<@Nullable Void> ended) {}
 
     ClusterMember(
             NodeConnector node,
@@ -51,9 +58,25 @@ final class ClusterMember implements NodeConnector {
      */
     private void verify(boolean sent, boolean priority, long deadline) throws BackendException, InterruptedException {
         long seen = changes.get();
-        if (seen == verifiedChanges) {
+        Check running = latestCheck;
+        if (seen != verifiedChanges && !priority && running.changes == seen) {
+            // One new connection would otherwise cost a query for each request in flight (rule X9).
+            time.await(running.ended, deadline);
+        }
+        if (seen <= verifiedChanges) {
             return;
         }
+        Check own = new Check(seen, new CompletableFuture<>());
+        latestCheck = own;
+        try {
+            check(seen, sent, priority, deadline);
+        } finally {
+            own.ended.complete(null);
+        }
+    }
+
+    private void check(long seen, boolean sent, boolean priority, long deadline)
+            throws BackendException, InterruptedException {
         BackendException failure;
         try {
             if (discovery.isOwn(ClusterView.read(node, address, priority, time.nanoTime(), deadline))) {
