@@ -28,6 +28,7 @@ final class Transactions {
     }
 
     /** Returns whether the thread has an active transaction that no test has begun. Creates no transaction manager. */
+    @SuppressWarnings("rawtypes") // a class literal has no type arguments
     boolean isActive() {
         return beans.getActiveBeanRegistrations(TransactionOperations.class).stream()
                 .anyMatch(manager -> isActive(manager.getBean()));
