@@ -148,6 +148,11 @@ class FrameworksIT {
                 .doesNotContain("locked in");
     }
 
+    @Test
+    void quarkusClosesTheClientAfterAFailedStartup() throws Exception {
+        assertThat(runMinimal("quarkus", "", Map.of("FAIL_STARTUP", "true"))).contains("startup fails", "held false");
+    }
+
     /** Sends a command to the broker, and returns its result. */
     private static int kafka(String command, String topic, String arguments) throws Exception {
         broker.send(command + " " + topic + " " + arguments);

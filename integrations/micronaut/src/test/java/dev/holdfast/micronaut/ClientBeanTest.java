@@ -14,6 +14,7 @@ import io.micronaut.context.annotation.Context;
 import io.micronaut.context.annotation.Factory;
 import io.micronaut.context.annotation.Requires;
 import io.micronaut.context.event.ShutdownEvent;
+import io.micronaut.context.event.StartupEvent;
 import io.micronaut.runtime.event.annotation.EventListener;
 import jakarta.inject.Singleton;
 import java.util.List;
@@ -36,11 +37,16 @@ class ClientBeanTest {
         MeterRegistry registry() {
             return new SimpleMeterRegistry();
         }
+    }
 
-        @Singleton
-        @Requires(property = "own-metrics")
-        LockMetrics metrics(LockClient client) {
-            return LockMetrics.of(client);
+    @Singleton
+    @Requires(property = "own-metrics")
+    static class OwnMetrics {
+        @EventListener
+        void bind(StartupEvent event) {
+            LockMetrics.of(event.getSource().getBean(LockClient.class))
+                    .groupedBy(name -> "all")
+                    .bindTo(event.getSource().getBean(MeterRegistry.class));
         }
     }
 
@@ -123,10 +129,13 @@ class ClientBeanTest {
     }
 
     @Test
-    void ownMetricsBeanReplacesTheDefault() {
+    void ownMetricsReplaceTheDefault() throws InterruptedException {
         try (ApplicationContext context =
                 ApplicationContext.run(Map.of("holdfast.uri", "memory:", "registry", true, "own-metrics", true))) {
-            assertThat(context.getBean(MeterRegistry.class).getMeters()).isEmpty();
+            context.getBean(LockClient.class).run(LOCK, lease -> {});
+            assertThat(context.getBean(MeterRegistry.class).getMeters())
+                    .extracting(meter -> meter.getId().getTag("lock"))
+                    .containsOnly("all");
         }
     }
 }

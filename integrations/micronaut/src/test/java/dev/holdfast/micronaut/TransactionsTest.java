@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockRequest;
 import io.micronaut.context.annotation.Property;
+import io.micronaut.core.propagation.PropagatedContext;
 import io.micronaut.test.extensions.junit5.annotation.MicronautTest;
 import io.micronaut.transaction.TransactionDefinition;
 import io.micronaut.transaction.TransactionDefinition.Propagation;
@@ -60,6 +61,14 @@ class TransactionsTest {
                 .isTrue();
         assertThat(within("REQUIRES_NEW", () -> take(LOCK.ignoreTransactions())))
                 .isTrue();
+    }
+
+    @Test
+    void taskThatInheritsATransactionIsRefusedEvenAfterTheCommit() {
+        Callable<Boolean> task = transactions.execute(
+                TransactionDefinition.of(Propagation.REQUIRES_NEW),
+                status -> PropagatedContext.wrapCurrent((Callable<Boolean>) () -> take(LOCK)));
+        assertThatIllegalStateException().isThrownBy(task::call).withMessageContaining("inside a transaction");
     }
 
     private boolean take(LockRequest request) throws InterruptedException {

@@ -11,6 +11,7 @@ import dev.holdfast.quarkus.internal.Transactions;
 import io.quarkus.arc.DefaultBean;
 import io.quarkus.runtime.ShutdownEvent;
 import io.quarkus.runtime.StartupEvent;
+import jakarta.annotation.PreDestroy;
 import jakarta.annotation.Priority;
 import jakarta.enterprise.context.ApplicationScoped;
 import jakarta.enterprise.event.Observes;
@@ -44,6 +45,7 @@ public final class HoldfastProducer {
     private final ClientProperties properties;
     private final TransactionRefusal refusal;
     private final Set<LockClient> clients = new CopyOnWriteArraySet<>();
+    private volatile boolean started;
 
     HoldfastProducer(Config config, Instance<TransactionSynchronizationRegistry> transactions) {
         this.config = config;
@@ -92,7 +94,14 @@ public final class HoldfastProducer {
     private void manage(LockClient client) {
         clients.add(client);
         client.addListener(refusal);
-        Metrics.bind(client);
+        if (started) {
+            Metrics.bind(client);
+        }
+    }
+
+    void bindMetrics(@Observes @Priority(AFTER_OTHER_OBSERVERS) StartupEvent event) {
+        started = true;
+        clients.forEach(Metrics::bind);
     }
 
     /** Hibernate ORM closes after this event, so a job that closing waits for can still use it. */
@@ -100,7 +109,13 @@ public final class HoldfastProducer {
         try {
             Connectors.stopConsumers(beans, config);
         } finally {
-            clients.forEach(LockClient::close);
+            closeClients();
         }
+    }
+
+    /** Also runs after a failed startup, which has no shutdown event. */
+    @PreDestroy
+    void closeClients() {
+        clients.forEach(LockClient::close);
     }
 }

@@ -5,6 +5,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockEvent;
 import dev.holdfast.lock.LockListener;
 import dev.holdfast.lock.ReleaseOutcome;
+import dev.holdfast.lock.micrometer.internal.Bindings;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter.MeterProvider;
@@ -15,6 +16,7 @@ import io.micrometer.core.instrument.TimeGauge;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Collections;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -60,9 +62,6 @@ public final class LockMetrics implements MeterBinder {
     private static final Map<MeterRegistry, Map<Tags, Gauges>> GAUGES =
             Collections.synchronizedMap(new WeakHashMap<>());
 
-    /** The bindings of each client. A framework's module and the application may both bind the same metrics. */
-    private static final Map<LockClient, Set<Binding>> BINDINGS = Collections.synchronizedMap(new WeakHashMap<>());
-
     private final LockClient client;
     private final Tags tags;
     private final @Nullable Function<? super String, String> group;
@@ -100,14 +99,10 @@ public final class LockMetrics implements MeterBinder {
      */
     @Override
     public void bindTo(MeterRegistry registry) {
-        if (group != null
-                || BINDINGS.computeIfAbsent(client, first -> ConcurrentHashMap.newKeySet())
-                        .add(new Binding(registry, tags))) {
+        if (Bindings.add(client, group == null ? List.of(registry, tags) : new Object())) {
             client.addListener(new Meters(registry, tags, group));
         }
     }
-
-    private record Binding(MeterRegistry registry, Tags tags) {}
 
     private record Hold(Object listener, long call) {}
 

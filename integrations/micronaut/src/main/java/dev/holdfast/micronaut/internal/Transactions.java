@@ -37,12 +37,15 @@ final class Transactions {
     /**
      * The current status does not tell whether it has joined a transaction or suspended it. A suspension takes another
      * connection, so this method looks for the status that has begun a transaction on the current one.
+     *
+     * <p>An executor's task inherits the statuses. A completed one counts too: the task's statements would still use
+     * its connection, and a refusal must not depend on which thread is faster.
      */
     private boolean isActive(TransactionOperations<?> manager) {
         Optional<? extends TransactionStatus<?>> current = manager.findTransactionStatus();
         return current.isPresent()
                 && allStatuses(manager)
-                        .filter(status -> status.isNewTransaction() && !status.isCompleted() && !isTest(status))
+                        .filter(status -> status.isNewTransaction() && !isTest(status))
                         .anyMatch(status ->
                                 status.getConnection() == current.get().getConnection());
     }

@@ -2,8 +2,9 @@ package dev.holdfast.quarkus.internal;
 
 import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.micrometer.LockMetrics;
+import dev.holdfast.lock.micrometer.internal.Bindings;
 import io.micrometer.core.instrument.MeterRegistry;
-import jakarta.enterprise.inject.Any;
+import io.quarkus.arc.ClientProxy;
 import jakarta.enterprise.inject.Instance;
 import jakarta.enterprise.inject.spi.CDI;
 
@@ -22,7 +23,7 @@ public final class Metrics {
         }
     }
 
-    /** Binds the client's metrics, unless the application has no registry, or a {@code LockMetrics} bean. */
+    /** Binds the client's metrics, unless the application has no registry, or has bound them itself. */
     public static void bind(LockClient client) {
         if (HAS_MICROMETER) {
             Binding.bind(client);
@@ -32,10 +33,7 @@ public final class Metrics {
     private static final class Binding {
         static void bind(LockClient client) {
             Instance<MeterRegistry> registry = CDI.current().select(MeterRegistry.class);
-            if (registry.isResolvable()
-                    && CDI.current()
-                            .select(LockMetrics.class, Any.Literal.INSTANCE)
-                            .isUnsatisfied()) {
+            if (registry.isResolvable() && !Bindings.exist(client) && !Bindings.exist(ClientProxy.unwrap(client))) {
                 LockMetrics.of(client).bindTo(registry.get());
             }
         }
