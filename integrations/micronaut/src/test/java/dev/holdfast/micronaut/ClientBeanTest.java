@@ -7,6 +7,7 @@ import dev.holdfast.lock.LockClient;
 import dev.holdfast.lock.LockProviders;
 import dev.holdfast.lock.LockRequest;
 import dev.holdfast.lock.micrometer.LockMetrics;
+import dev.holdfast.lock.testing.Wait;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.micronaut.context.ApplicationContext;
@@ -112,28 +113,23 @@ class ClientBeanTest {
     }
 
     @Test
-    void registryReceivesTheMetricsOnceEvenIfTheApplicationBindsThem() throws InterruptedException {
+    void registryReceivesTheMetrics() {
         try (ApplicationContext context = ApplicationContext.run(Map.of("holdfast.uri", "memory:", "registry", true))) {
-            LockClient client = context.getBean(LockClient.class);
-            MeterRegistry registry = context.getBean(MeterRegistry.class);
-            client.run(LOCK, lease -> {});
-            LockMetrics.of(client).bindTo(registry);
-            client.run(LOCK, lease -> {});
-            client.close();
-            assertThat(registry.get("holdfast.lock.acquire")
-                            .tag("outcome", "acquired")
-                            .timer()
-                            .count())
-                    .isEqualTo(2);
+            assertThat(context.getBean(MeterRegistry.class)
+                            .find("holdfast.lock.held")
+                            .gauge())
+                    .isNotNull();
         }
     }
 
     @Test
-    void ownMetricsReplaceTheDefault() throws InterruptedException {
+    void ownMetricsReplaceTheDefault() throws Exception {
         try (ApplicationContext context =
                 ApplicationContext.run(Map.of("holdfast.uri", "memory:", "registry", true, "own-metrics", true))) {
             context.getBean(LockClient.class).run(LOCK, lease -> {});
-            assertThat(context.getBean(MeterRegistry.class).getMeters())
+            MeterRegistry registry = context.getBean(MeterRegistry.class);
+            Wait.until("the meters exist", () -> !registry.getMeters().isEmpty());
+            assertThat(registry.getMeters())
                     .extracting(meter -> meter.getId().getTag("lock"))
                     .containsOnly("all");
         }

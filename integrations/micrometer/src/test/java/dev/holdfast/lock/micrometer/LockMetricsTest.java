@@ -98,6 +98,17 @@ class LockMetricsTest {
     }
 
     @Test
+    void secondBindingOfAClientCountsNothingTwice() throws Exception {
+        withMetrics(m -> m, (client, other) -> {
+            LockMetrics.of(client).bindTo(registry);
+            try (Lease lease = client.acquire(X)) {
+                assertGauges(1, 0);
+                assertThat(counts("holdfast.lock.acquire", "outcome")).containsEntry("acquired", 1L);
+            }
+        });
+    }
+
+    @Test
     void clientsWithTheSameTagsShareGauges() throws Exception {
         withMetrics(m -> m, (client, other) -> {
             LockMetrics.of(other).bindTo(registry);
