@@ -27,6 +27,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import javax.sql.XAConnection;
 import javax.transaction.xa.XAException;
@@ -204,13 +205,23 @@ class FenceFaultsIT {
         }
 
         void assertPreparedTransactionKeepsClaimsOut(String url) throws Exception {
-            XAConnection xa = connectXa(url);
             try (TransactionFence fence = first.claim(source)) {
+                sellTwice(
+                        url,
+                        fence,
+                        () -> assertThatThrownBy(() -> second.claim(source)).isInstanceOf(LockTimeoutException.class));
+            }
+        }
+
+        /** Sells in an XA transaction, runs the check while that is prepared, and then sells in a local one. */
+        private void sellTwice(String url, TransactionFence fence, Callable<?> whilePrepared) throws Exception {
+            XAConnection xa = connectXa(url);
+            try {
                 fence.verify(sellInXa(xa));
                 xa.getXAResource().end(xid, XAResource.TMSUCCESS);
                 xa.getXAResource().prepare(xid);
                 try {
-                    assertThatThrownBy(() -> second.claim(source)).isInstanceOf(LockTimeoutException.class);
+                    whilePrepared.call();
                 } finally {
                     xa.getXAResource().commit(xid, false);
                 }
@@ -253,27 +264,18 @@ class FenceFaultsIT {
 
         @Test
         void preparedXaTransactionOfAGroupKeepsOutTheClaimOfEachLock() throws Exception {
-            XAConnection xa = connectXa(url);
             try (Cart cart = new Cart(Cart.names(2));
                     TransactionFence fence = cart.claim(source)) {
-                fence.verify(sellInXa(xa));
-                xa.getXAResource().end(xid, XAResource.TMSUCCESS);
-                xa.getXAResource().prepare(xid);
-                try {
+                sellTwice(url, fence, () -> {
                     for (String name : Cart.names(2)) {
                         try (Cart rival = new Cart(List.of(name))) {
                             assertThatThrownBy(() -> rival.claim(source, Duration.ZERO))
                                     .isInstanceOf(LockTimeoutException.class);
                         }
                     }
-                } finally {
-                    xa.getXAResource().commit(xid, false);
-                }
-                fence.inTransaction(Seller::sell);
-            } finally {
-                xa.close();
+                    return true;
+                });
             }
-            assertThat(sold(source)).isEqualTo(2);
         }
 
         @Test
