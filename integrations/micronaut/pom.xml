@@ -14,6 +14,7 @@
 
   <properties>
     <!-- The versions of Micronaut's platform 4.10.8. -->
+    <kafka.version>3.9.1</kafka.version>
     <micronaut.version>4.10.15</micronaut.version>
     <micronaut-data.version>4.14.3</micronaut-data.version>
     <micronaut-kafka.version>5.9.0</micronaut-kafka.version>
@@ -56,6 +57,19 @@
       <groupId>io.micronaut.kafka</groupId>
       <artifactId>micronaut-kafka</artifactId>
       <version>${micronaut-kafka.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <!-- Newer compilers read the types in ConsumerRegistry's annotated signatures. -->
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <version>${kafka.version}</version>
       <scope>provided</scope>
       <exclusions>
         <exclusion>
