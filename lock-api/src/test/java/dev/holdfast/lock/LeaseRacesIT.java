@@ -105,7 +105,13 @@ class LeaseRacesIT {
             client =
                     LockClient.open(provider, LockOptions.parse("memory:?operation-timeout=5m&close-timeout=5m"), time);
             lease = client.acquire(X);
-            lease.onLost(why -> losses.incrementAndGet());
+            lease.onLost(why -> {
+                losses.incrementAndGet();
+                // Closing waits for the release of a lease with a listener, and this clock would never end that wait.
+                if (closes.get() > 0) {
+                    lease.release();
+                }
+            });
         }
 
         /** A hold that counts renewals that start after a release has started. */
@@ -230,8 +236,13 @@ class LeaseRacesIT {
         }
 
         @Override
-        @SuppressWarnings("FutureReturnValueIgnored")
+        @SuppressWarnings({"FutureReturnValueIgnored", "ThreadPriorityCheck"})
         public boolean await(CompletableFuture<?> signal, long deadline) throws InterruptedException {
+            if (deadline - nanoTime() < Duration.ofSeconds(1).toNanos()) {
+                // Only a poll is so short. Another thread ends it, and no signal does.
+                Thread.yield();
+                return signal.isDone();
+            }
             try {
                 signal.get();
             } catch (ExecutionException e) {
